@@ -30,8 +30,6 @@ NameSet OptionsThatNoSeedSets() {
       "listed",
       // Only refuses a start, which Cluster::TryWrongDirectory checks.
       "self",
-      // Only scenarios set it.
-      "behavior",
       // Only labels a recording.
       "release",
       // Only replays of releases before 1.5 read it.
@@ -109,8 +107,10 @@ NameSet RunAndCount(const Scenario& scenario, const Observers& observers = {}) {
                   << ": " << violation.text;
   }
   NameSet seen;
-  for (const auto& [name, count] : result.counts) {
-    if (count > 0) seen.insert(name);
+  for (const auto* counters : {&result.faults, &result.counts}) {
+    for (const auto& [name, count] : *counters) {
+      if (count > 0) seen.insert(name);
+    }
   }
   return seen;
 }
@@ -131,6 +131,7 @@ TEST(ExtremesTest, SeedsSetEveryOptionOfANode) {
       AddChanged(scenario.config.bounds, &drawn);
       if (scenario.config.embedded) drawn.insert("embedded");
       if (scenario.config.old_release) drawn.insert("old_release");
+      if (!scenario.config.releases.empty()) drawn.insert("releases");
       if (const LoseCluster* loss = FindDisaster(scenario)) {
         drawn.emplace(ToString(loss->way_back));
       }
@@ -143,6 +144,19 @@ TEST(ExtremesTest, SeedsSetEveryOptionOfANode) {
   }
   EXPECT_EQ(unchanged, OptionsThatNoSeedSets())
       << "Draw each new option in sim/scenario/extremes.cc.";
+}
+
+TEST(MixedReleasesTest, BothOlderAndNewerNodesLead) {
+  for (const char* world : {kClusterWorld, kMixedWorld}) {
+    NameSet missing = {"turns_of_older_leader", "turns_of_newer_leader",
+                       "releases_changed"};
+    for (uint64_t seed = 1; seed <= 100 && !missing.empty(); ++seed) {
+      const Scenario scenario = DrawWorld(world, {.seed = seed, .seconds = 3});
+      if (scenario.config.releases.empty()) continue;
+      for (const std::string& name : RunAndCount(scenario)) missing.erase(name);
+    }
+    EXPECT_EQ(missing, NameSet()) << world;
+  }
 }
 
 TEST(ExtremesTest, EveryWorldReachesThem) {

@@ -226,6 +226,9 @@ class Shrinker {
 
   // Every field on its own: what it usually is, else smaller, else rounder.
   void Polish() {
+    if (!now().config.releases.empty()) {
+      TryWith([](Scenario* s) { s->config.releases.clear(); });
+    }
     const bool with_operations = now().operations.size() <= kOperationsPolished;
     const size_t count = KnobsOf(now(), with_operations).size();
     // Nothing here changes how many there are.

@@ -144,6 +144,8 @@ void AddCountsOfChanges(const Cluster& of, const Workload& clients,
       {"clients_refused", cluster.clients_refused},
       {"learner_turns", cluster.learner_turns},
       {"leaders_after_snapshot", cluster.leaders_after_snapshot},
+      {"turns_of_older_leader", cluster.turns_of_older_leader},
+      {"turns_of_newer_leader", cluster.turns_of_newer_leader},
   };
   result->counts.insert(result->counts.end(), counts.begin(), counts.end());
   result->counts.insert(result->counts.end(), clients.answers().begin(),

@@ -284,7 +284,7 @@ void ClusterChecker::OnEvent(uint32_t node, std::optional<Term> leads_in,
     if (closed->ended) grace_.OnEnded(node, closed->connection);
     watches_.OnClosed(node, closed->connection);
   } else if (const auto* peer = std::get_if<registry::PeerLife>(&event)) {
-    if (peer->ended) grace_.OnPeerKilled(node, peer->life);
+    if (peer->ended) grace_.OnPeerKilled(node, peer->life, stepped.behavior());
   }
 }
 

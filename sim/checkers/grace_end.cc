@@ -73,6 +73,14 @@ void GraceEnd::OnEnded(uint32_t node, registry::ConnectionId connection) {
   }
 }
 
+// The changelog lists the missing wait as a fault of the releases before 1.6.
+void GraceEnd::OnPeerKilled(uint32_t node, const std::string& life,
+                            raft::Behavior behavior) {
+  const raft::Time now = views_[node].now;
+  views_[node].killed.emplace(
+      life, behavior.waits_for_holders() ? now + kHolderWait : now);
+}
+
 // A session may be over for its lease before the leader has heard of it at all.
 // Its client comes back, says its grace and is killed: that end is on its way,
 // and needs no other.
@@ -82,8 +90,8 @@ void GraceEnd::OnProposed(uint32_t node, raft::Term term,
                           const registry::StateMachine* committed) {
   View& view = views_[node];
   std::set<std::string> awaited;
-  for (const auto& [life, since] : view.killed) {
-    if (since + kHolderWait <= view.now) awaited.insert(life);
+  for (const auto& [life, from] : view.killed) {
+    if (from <= view.now) awaited.insert(life);
   }
   for (const registry::SessionId session : ends) {
     const auto found = view.heard.find(session);

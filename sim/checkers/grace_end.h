@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "raft/base/behavior.h"
 #include "raft/base/types.h"
 #include "registry/node/node_io.h"
 #include "registry/protocol/command.h"
@@ -34,9 +35,8 @@ class GraceEnd {
   void OnRequest(uint32_t node, const registry::ClientReceived& received,
                  std::optional<raft::Term> leads_in);
   void OnEnded(uint32_t node, registry::ConnectionId connection);
-  void OnPeerKilled(uint32_t node, const std::string& life) {
-    views_[node].killed.emplace(life, views_[node].now);
-  }
+  void OnPeerKilled(uint32_t node, const std::string& life,
+                    raft::Behavior behavior = {});
   // The node has proposed the end of these sessions. `closed` means that a
   // closed connection is the cause. `committed` tells the lives of sessions.
   void OnProposed(uint32_t node, raft::Term term,
@@ -69,7 +69,7 @@ class GraceEnd {
     std::optional<raft::Term> leads_in;
     bool judged = false;
     std::map<registry::SessionId, Heard> heard;
-    std::map<std::string, raft::Time> killed;  // lives, and since when
+    std::map<std::string, raft::Time> killed;  // lives, and when they may end
   };
   std::vector<View> views_;
   uint64_t closed_with_nodes_ = 0;

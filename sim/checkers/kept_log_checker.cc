@@ -72,6 +72,8 @@ std::string SyncsChecker::OnSynced(const registry::Node& node) {
       raft.members().members.empty() || !raft.KnowsCommittedMembers()) {
     return "";
   }
+  // The changelog lists this as a fault of the releases before 1.6.
+  if (!node.behavior().snapshots_after_syncs()) return "";
   // The node decides at the end of a turn, when it may be busy again.
   constexpr uint64_t kSlack = 32;
   const registry::Limits& limits = node.limits();

@@ -31,7 +31,7 @@
 //                  that is none of this cluster (member_faults.h): a stranger,
 //                  which nobody else here counts as a node any more
 //   release        a member may be of the release before: today's code that
-//                  knows no cluster version above the first
+//                  knows fewer cluster versions, or has an older Behavior
 //   clock          offset, and a rate within the declared error
 //   wall clock     a small skew; one may be far off, or jump. All may run fast,
 //                  so that a short run reaches long retry delays
@@ -184,6 +184,9 @@ struct ClusterEffects {
   uint64_t learner_turns = 0;
   // Elected within an election timeout of installing a snapshot.
   uint64_t leaders_after_snapshot = 0;
+  // Turns of a leader while a node of a newer or of an older release runs.
+  uint64_t turns_of_older_leader = 0;
+  uint64_t turns_of_newer_leader = 0;
   bool operator==(const ClusterEffects&) const = default;
   RAREGISTRY_FIELDS(turns, kills, power_losses, crashes_between_effects,
                     effects_suppressed, crashes_in_disk_jobs, crashes_in_boot,
@@ -198,7 +201,8 @@ struct ClusterEffects {
                     syncs_paced, commands_without_room, appends_put_off,
                     disks_replaced, boots_unfounded, releases_changed,
                     releases_refused, recordings, all_client_queues_full,
-                    clients_refused, learner_turns, leaders_after_snapshot)
+                    clients_refused, learner_turns, leaders_after_snapshot,
+                    turns_of_older_leader, turns_of_newer_leader)
 };
 
 struct RejoinEffects {
@@ -287,7 +291,7 @@ class Cluster {
   // budget withholds it. `draw` decides the rest.
   Deviation DamageDisk(uint32_t node, DamageKind kind, uint64_t draw);
   Deviation ReplaceDisk(uint32_t node, StrangeDisk kind, int64_t down_us);
-  Deviation ChangeRelease(uint32_t node, bool old, bool held, int64_t down_us);
+  Deviation ChangeRelease(uint32_t node, const sim::ChangeRelease& change);
   // Whether the fault that was last armed with this trigger has not struck.
   bool Awaits(uint32_t node, Trigger trigger);
   // These hold on over crashes, until set back.

@@ -239,8 +239,8 @@ void Cluster::CheckVersion(uint32_t node, const raft::Persist& persist) {
   }
 }
 
-Deviation Cluster::ChangeRelease(uint32_t node, bool old, bool held,
-                                 int64_t down_us) {
+Deviation Cluster::ChangeRelease(uint32_t node,
+                                 const sim::ChangeRelease& change) {
   Node& changed = at(node);
   // A cluster that has committed nothing needs all its initial members, as soon
   // as one of them runs the new release.
@@ -249,12 +249,13 @@ Deviation Cluster::ChangeRelease(uint32_t node, bool old, bool held,
     return {checker_->committed() == raft::Index(0) ? kNothingCommitted
                                                     : kNotOnOwnDisk};
   }
-  const bool wants_old = old;
-  old = old && std::ranges::none_of(nodes_, [](const auto& one) {
-          return one->stranger.has_value();
-        });
+  const bool old =
+      change.old && std::ranges::none_of(nodes_, [](const auto& one) {
+        return one->stranger.has_value();
+      });
   ++effects_.releases_changed;
   changed.versions = raft::kNewestVersions;
+  changed.behavior = raft::Behavior(change.release);
   // Every second change returns to release 1.0. The other changes cycle through
   // the releases between 1.0 and this release.
   const uint64_t turn = options_.seed + effects_.releases_changed / 2;
@@ -262,10 +263,10 @@ Deviation Cluster::ChangeRelease(uint32_t node, bool old, bool held,
       2 + static_cast<uint32_t>(turn % (raft::kNewestVersion.value() - 2)));
   const raft::Version before =
       effects_.releases_changed % 2 == 0 ? raft::kFirstVersion : between;
-  if (old || held) changed.versions.allows = before;
+  if (old || change.held) changed.versions.allows = before;
   if (old) changed.versions.understands = before;
-  if (up(node)) Die(node, /*power=*/false, down_us);
-  if (old == wants_old) return {};
+  if (up(node)) Die(node, /*power=*/false, change.down_us);
+  if (old == change.old) return {};
   return {"no old release may run beside a replaced disk", false};
 }
 
@@ -279,6 +280,7 @@ bool Cluster::RefusedAsTooOld(uint32_t node, const absl::Status& status) {
   }
   ++effects_.releases_refused;
   refusing.versions = raft::kNewestVersions;
+  refusing.behavior = {};
   ScheduleRestart(node, kAtOnceUs);
   return true;
 }
@@ -299,6 +301,7 @@ void Cluster::UpgradeTheRest() {
 
 void Cluster::Upgrade(uint32_t node) {
   at(node).versions = raft::kNewestVersions;
+  at(node).behavior = {};
   if (up(node)) Die(node, /*power=*/false, kHealedRestartUs);
 }
 
@@ -321,6 +324,15 @@ void Cluster::NoteSnapshotAndRole(uint32_t node, const registry::Event& event) {
   if (self != nullptr && self->after == raft::Standing::kLearner) {
     ++effects_.learner_turns;
   }
+  if (raft.role() != raft::Role::kLeader) return;
+  bool is_older = false;
+  bool is_newer = false;
+  for (uint32_t i = 0; i < size(); ++i) {
+    is_older |= up(i) && seen.behavior.release() < at(i).behavior.release();
+    is_newer |= up(i) && seen.behavior.release() > at(i).behavior.release();
+  }
+  effects_.turns_of_older_leader += is_older;
+  effects_.turns_of_newer_leader += is_newer;
 }
 
 // The leader refuses until it has heard that the snapshot is installed, so this

@@ -28,6 +28,7 @@ void Cluster::End() {
     node.wrong_directory = false;
     node.crashes_in_boot = 0;
     node.versions = raft::kNewestVersions;
+    node.behavior = {};
   }
   for (uint32_t i = 0; i < options_.copies(); ++i) budget_.SetLost(i, true);
   enrollment_.reset();

@@ -356,8 +356,7 @@ void FaultInjector::Do(const ReplaceDisk& fault) {
 }
 
 void FaultInjector::Do(const ChangeRelease& fault) {
-  Report(cluster_->ChangeRelease(Resolve(fault.victim), fault.old, fault.held,
-                          fault.down_us));
+  Report(cluster_->ChangeRelease(Resolve(fault.victim), fault));
 }
 
 void FaultInjector::Do(const WipeDisk& fault) {

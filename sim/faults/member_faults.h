@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "raft/base/behavior.h"
 #include "raft/base/fields.h"
 #include "sim/faults/victim.h"
 
@@ -35,17 +36,18 @@ struct ReplaceDisk {
   RAREGISTRY_FIELDS(victim, kind, down_us)
 };
 
-// Stops the process and restarts it as another release. With `old`, that
-// release supports only the first cluster version. Otherwise it is the current
-// release, whose operator pins the cluster version if `held` is set.
+// Stops the process, and restarts it with the behavior of `release`. With
+// `old`, it supports only an earlier cluster version. With `held`, its operator
+// pins the cluster version instead.
 struct ChangeRelease {
   static constexpr std::string_view kName = "ChangeRelease";
   Victim victim;
   bool old = false;
   bool held = false;
   int64_t down_us = 0;
+  raft::Release release = raft::kCurrentRelease;
   bool operator==(const ChangeRelease&) const = default;
-  RAREGISTRY_FIELDS(victim, old, held, down_us)
+  RAREGISTRY_FIELDS(victim, old, held, down_us, release)
 };
 
 // With WorldConfig::rejoin, and if the cluster can spare the copy, the node

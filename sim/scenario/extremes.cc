@@ -20,11 +20,6 @@ bool HasHeavyLoad(const Scenario& scenario) {
   });
 }
 
-bool HasCrashes(Profile profile) {
-  return profile != Profile::kHealthy && profile != Profile::kNet &&
-         profile != Profile::kClock;
-}
-
 void DrawFrequentSnapshots(Draws* draws, registry::Limits* limits) {
   limits->snapshot_bytes = draws->Between(200, 2'000);
   limits->snapshot_soonest_bytes = limits->snapshot_bytes / 2;

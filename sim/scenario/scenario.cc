@@ -6,6 +6,7 @@
 #include "raft/base/check.h"
 #include "sim/scenario/accounts.h"
 #include "sim/scenario/extremes.h"
+#include "sim/scenario/releases.h"
 #include "sim/scenario/worlds.h"
 #include "sim/world/durations.h"
 #include "sim/world/random.h"
@@ -196,8 +197,12 @@ void DrawFirstVoters(uint64_t seed, Walk walk, WorldConfig* config) {
 Scenario DrawScenario(const SeedOptions& options) {
   Scenario scenario{.seed = options.seed, .config = DrawConfig(options)};
   DrawDistance(options, &scenario.config);
-  if (IsQuiet(options)) return DrawQuiet(options, scenario.config);
-  if (IsOfLeases(options)) return DrawLeases(options, scenario.config);
+  if (IsQuiet(options) || IsOfLeases(options)) {
+    scenario = IsQuiet(options) ? DrawQuiet(options, scenario.config)
+                                : DrawLeases(options, scenario.config);
+    DrawMixedReleases(options, /*may_restart=*/false, &scenario);
+    return scenario;
+  }
   if (IsOfCorners(options)) return DrawCorner(options, scenario.config);
   if (options.profile == Profile::kDegraded && !options.plan.has_value()) {
     return DrawDegraded(options, scenario.config);
@@ -238,11 +243,7 @@ Scenario DrawScenario(const SeedOptions& options) {
   if (TakesSnapshots(options)) {
     DrawSnapshotBounds(options.seed, &scenario.config.bounds.node);
   }
-  std::vector<TimedOperation>& all = scenario.operations;
-  const auto add = [&all](const std::vector<TimedOperation>& more) {
-    all.insert(all.end(), more.begin(), more.end());
-    std::ranges::stable_sort(all, {}, &TimedOperation::at_us);
-  };
+  const auto add = [&](const auto& more) { AddOperations(more, &scenario); };
   if (options.profile == Profile::kAccounts) {
     scenario.config.accounts = true;
     add(DrawAccountChanges(options.seed, scenario.config.clients,
@@ -259,6 +260,7 @@ Scenario DrawScenario(const SeedOptions& options) {
             ? DrawChanges(options.seed, config.nodes, config.clients, last_us)
             : DrawLongWalk(walk, options.seed, config.clients, last_us));
   }
+  DrawMixedReleases(options, HasCrashes(options.profile), &scenario);
   DrawExtremes(kClusterWorld, options, &scenario);
   return scenario;
 }

@@ -186,6 +186,8 @@ void RemoveOperations(Scenario* scenario, size_t begin, size_t end) {
 void SetNodes(Scenario* scenario, uint32_t nodes) {
   const uint32_t before = scenario->config.nodes;
   scenario->config.nodes = nodes;
+  std::vector<raft::Release>& releases = scenario->config.releases;
+  if (releases.size() > nodes) releases.resize(nodes);
   ForEachNumber(&scenario->plan, [=](std::string_view name, uint32_t* number) {
     if (name == "side" || name == "members") {
       const uint32_t all = (uint32_t{1} << nodes) - 1;

@@ -68,6 +68,8 @@ class Maker {
   void Field(std::string_view name, T* field) {
     if constexpr (std::is_same_v<T, bool>) {
       *field = Flag();
+    } else if constexpr (std::is_same_v<T, raft::Release>) {
+      // Keeps the current release, because older releases have known faults.
     } else if constexpr (std::is_enum_v<T>) {
       *field = static_cast<T>(Between(0, LastOf<T>()));
     } else if constexpr (std::is_same_v<T, Victim>) {

@@ -51,6 +51,8 @@ void FillOne(T* value, int64_t* next) {
   ++*next;
   if constexpr (std::is_same_v<T, bool>) {
     *value = !*value;
+  } else if constexpr (std::is_same_v<T, raft::Release>) {
+    *value = raft::Release::k1_5;
   } else if constexpr (std::is_integral_v<T> || std::is_enum_v<T>) {
     *value = static_cast<T>(std::is_enum_v<T> ? 1 : *next);
   } else if constexpr (raft::IsStrongNumber<T>::value) {
@@ -375,6 +377,36 @@ TEST(ScenarioTextTest, AcceptsWhatRelease15Wrote) {
   const std::string other_node = "seed 1\nat 1 Crash victim=n5\nheal 5\n";
   EXPECT_NE(ErrorOf(other_node), "");
   EXPECT_EQ(ErrorOf("# Made from a recording.\n" + other_node), "");
+}
+
+TEST(ScenarioTextTest, IgnoresTheLimitsThatBecameConstants) {
+  EXPECT_EQ(Read("config clients=2 bounds.node.attach_kinds=no "
+                 "bounds.node.holder_wait=200ms "
+                 "bounds.node.snapshot_attempts=2")
+                .scenario.config,
+            WorldConfig{.clients = 2});
+}
+
+TEST(ScenarioTextTest, ALimitOfZeroStillSelectsItsRelease) {
+  const auto releases = [](const std::string& limits) {
+    return Read("config " + limits).scenario.config.releases;
+  };
+  for (const char* limit :
+       {"bounds.node.holder_wait_us=0", "bounds.node.snapshot_attempts=0",
+        "bounds.raft.read_fallback=0ms",
+        "bounds.node.frame_progress_bytes=0"}) {
+    EXPECT_EQ(releases(limit), std::vector{raft::Release::k1_5}) << limit;
+  }
+  EXPECT_EQ(releases("bounds.node.work_per_turn=0 bounds.node.holder_wait=0"),
+            std::vector{raft::Release::k1_4});
+  EXPECT_TRUE(releases("bounds.node.snapshot_syncs=0").empty());
+}
+
+TEST(ScenarioTextTest, RefusesReleasesThatItCannotRun) {
+  EXPECT_NE(ErrorOf("config releases=1.5,9.9").find("1.5 or 1.6"),
+            std::string::npos);
+  EXPECT_EQ(ErrorOf("config releases=1.5,1.5,1.6,1.6"),
+            "line 1: `releases` has more entries than there are nodes");
 }
 
 TEST(ScenarioTextTest, ReadsFilesAsEditorsSaveThem) {

@@ -7,6 +7,7 @@
 #include "raft/base/check.h"
 #include "sim/scenario/extremes.h"
 #include "sim/scenario/mixed.h"
+#include "sim/scenario/releases.h"
 #include "sim/scenario/workloads.h"
 #include "sim/world/durations.h"
 
@@ -293,6 +294,9 @@ Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
     if (auto slow = DrawSlowSite(options)) return *std::move(slow);
   }
   Scenario scenario = DrawWithWorkloads(world, options);
+  if (world == kMixedWorld) {
+    DrawMixedReleases(options, HasCrashes(options.profile), &scenario);
+  }
   DrawExtremes(world, options, &scenario);
   return scenario;
 }
@@ -366,6 +370,11 @@ void KeepDistantActorsFast(Scenario* scenario) {
   for (WorkloadSpec& spec : scenario->workloads) {
     if (spec.name == "actors") spec.Set("small", 0);
   }
+}
+
+bool HasCrashes(Profile profile) {
+  return profile != Profile::kHealthy && profile != Profile::kNet &&
+         profile != Profile::kClock;
 }
 
 void AddFault(int64_t at_us, Fault fault, Scenario* scenario) {

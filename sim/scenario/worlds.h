@@ -58,6 +58,7 @@ void DrawSmallMembers(Draws* draws, registry::Limits* limits);
 // With small limits, the final calls to actors take turns. At a distance, they
 // would exceed their timeout.
 void KeepDistantActorsFast(Scenario* scenario);
+bool HasCrashes(Profile profile);
 void AddFault(int64_t at_us, Fault fault, Scenario* scenario);
 void AddOperations(const std::vector<TimedOperation>& more, Scenario* scenario);
 void AddMemberChanges(Scenario* scenario);

@@ -197,6 +197,7 @@ BUGS = [
     _bug("process_end_forgets_one", "//registry/state:session.cc", "apply_order no_ghosts"),
     _bug("read_before_applied", "//registry/node:pending_reads.cc", "apply_order"),
     _bug("read_before_term_commit", "//raft:raft_read.cc", "apply_order read_index_is_current"),
+    _bug("read_index_changes_meaning", "//raft:raft_read.cc", "read_index_is_current"),
     _bug("read_indexes_pile_up", "//registry/node:pending_reads.cc", "bounds"),
     _bug("reads_never_refused", "//raft:raft_read.cc", "convergence deposed_answers"),
     _bug("refused_pre_vote_ignored", "//raft:raft_election.cc", "leader_after_heal",

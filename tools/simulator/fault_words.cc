@@ -144,8 +144,12 @@ class FaultWords {
     return Down(Who(f.victim) + " stops cleanly");
   }
   std::string operator()(const sim::ChangeRelease& f) const {
-    return Down(Who(f.victim) + " changes to " +
-                (f.old ? "an old release" : "the current release") +
+    std::string release = f.old ? "an old release" : "the current release";
+    if (f.release != raft::kCurrentRelease) {
+      release = "release " + ToString(f.release) +
+                (f.old ? " with an old cluster version" : "");
+    }
+    return Down(Who(f.victim) + " changes to " + release +
                 (f.held && !f.old ? " with a pinned cluster version" : ""));
   }
   std::string operator()(const sim::Pause& f) const {

@@ -109,10 +109,11 @@ constexpr std::pair<std::string_view, const char*> kFaultExamples[] = {
      "copied disk."},
     {"ReplaceDisk victim=n2 length=1s",
      "The node restarts on a wrong disk, and must stay out of the cluster."},
-    {"ChangeRelease victim=n2 held=yes length=1s",
-     "The node restarts as the current release, or with `old` as an older "
-     "release. `held` pins its cluster version. `config old_release=yes` "
-     "starts an old cluster."},
+    {"ChangeRelease victim=n2 release=1.5 length=1s",
+     "The node restarts and behaves like that release, by default the current "
+     "one. `config releases=1.5,1.6,1.7` names the first release of each node. "
+     "With `old`, the node supports only an earlier cluster version, as all do "
+     "after `config old_release=yes`. `held` pins its cluster version."},
     {"LoseCluster way_back=recover",
      "All nodes are lost, and an operator recovers the cluster. With "
      "`everywhere` the operator restores on every node, and with `grows` adds "

@@ -11,6 +11,7 @@
 #include "gtest/gtest.h"
 #include "registry/replica/replay.h"
 #include "registry/replica/testing/layout_describer.h"
+#include "registry/replica/traced_limits.h"
 
 namespace raregistry::registry {
 namespace {
@@ -152,6 +153,28 @@ TEST(CheckpointTest, ANewerLayoutIsRefused) {
       [](auto& checkpoint) { checkpoint.set_layout(kCheckpointLayout + 1); });
   EXPECT_TRUE(absl::IsInvalidArgument(status)) << status;
   EXPECT_NE(status.message().find("1.5.0 or later"), std::string::npos);
+}
+
+absl::StatusOr<raft::Behavior> BehaviorFor(const char* name, uint32_t number) {
+  wire::TraceHeader header;
+  header.set_release(name);
+  header.set_behavior(number);
+  return BehaviorOf(header);
+}
+
+TEST(TracedBehaviorTest, FollowsFromTheReleaseUnlessItIsRecorded) {
+  using enum raft::Release;
+  EXPECT_EQ(BehaviorFor("", 0).value().release(), k1_0);
+  EXPECT_EQ(BehaviorFor("1.1.0", 0).value().release(), k1_1);
+  EXPECT_EQ(BehaviorFor("1.5.2", 0).value().release(), k1_5);
+  EXPECT_EQ(BehaviorFor("1.6.0", 0).value().release(), k1_6);
+  EXPECT_EQ(BehaviorFor("", 107).value().release(), k1_7);
+}
+
+TEST(TracedBehaviorTest, ANewerBehaviorIsRefused) {
+  const absl::Status status = BehaviorFor("9.0.0", 900).status();
+  EXPECT_TRUE(absl::IsInvalidArgument(status)) << status;
+  EXPECT_NE(status.message().find("9.0.0 or later"), std::string::npos);
 }
 
 TEST(CheckpointTest, ShiftedFieldsAreRefused) {
