@@ -35,6 +35,7 @@ uint64_t HeapOf(const T& value) {
 StateMachine Settled(StateMachine state) {
   state.AbandonSnapshot();
   state.BoundCosts(1);
+  state.set_behavior({});  // Older releases count less as memory.
   state.FreeEnded(UINT64_MAX);
   state.ClearChanges();
   state.TakeDrops();

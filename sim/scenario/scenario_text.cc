@@ -524,7 +524,10 @@ absl::Status ReadStatement(const std::vector<Word>& words, Reading* reading) {
     std::vector<Word> fields = line.Rest();
     status = ExpandPercentages(reading->has_units, &fields);
     if (!status.ok()) return status;
-    ReplaceFormerLimits(&fields);
+    const std::optional<raft::Release> implied = RemoveFormerLimits(&fields);
+    if (implied.has_value() && scenario.config.releases.empty()) {
+      scenario.config.releases = {*implied};  // unless the line names releases
+    }
     FieldReader reader(std::move(fields));
     reader.Read(&scenario.config);
     return reader.Finish();

@@ -400,6 +400,11 @@ TEST(ScenarioTextTest, ALimitOfZeroStillSelectsItsRelease) {
   EXPECT_EQ(releases("bounds.node.work_per_turn=0 bounds.node.holder_wait=0"),
             std::vector{raft::Release::k1_4});
   EXPECT_TRUE(releases("bounds.node.snapshot_syncs=0").empty());
+  for (const char* separator : {" ", "\nconfig "}) {
+    EXPECT_EQ(releases(std::string("releases=1.6") + separator +
+                       "bounds.node.holder_wait=0"),
+              std::vector{raft::Release::k1_6});
+  }
 }
 
 TEST(ScenarioTextTest, RefusesReleasesThatItCannotRun) {

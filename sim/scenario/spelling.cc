@@ -10,7 +10,6 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "raft/base/behavior.h"
 #include "sim/faults/fault_plan.h"
 #include "sim/scenario/scenario_checks.h"
 #include "sim/scenario/time_text.h"
@@ -280,14 +279,14 @@ absl::Status ExpandPercentages(bool has_units, std::vector<Word>* fields) {
   return absl::OkStatus();
 }
 
-void ReplaceFormerLimits(std::vector<Word>* fields) {
+std::optional<raft::Release> RemoveFormerLimits(std::vector<Word>* fields) {
   std::optional<raft::Release> oldest;
   std::erase_if(*fields, [&oldest](const Word& word) {
     std::string_view name = word.name;
     if (name.ends_with("_us")) name.remove_suffix(3);
+    if (name == "bounds.node.attach_kinds") return true;
     const bool removed = IsOneOf(
-        name, {"bounds.node.holder_wait", "bounds.node.snapshot_attempts",
-               "bounds.node.attach_kinds"});
+        name, {"bounds.node.holder_wait", "bounds.node.snapshot_attempts"});
     int64_t value = 0;
     if (!ReadTime(word.text, &value) || value != 0) return removed;
     if (name == "bounds.node.work_per_turn") {
@@ -300,9 +299,7 @@ void ReplaceFormerLimits(std::vector<Word>* fields) {
     }
     return true;
   });
-  if (oldest.has_value() && FindField(*fields, "releases") == nullptr) {
-    fields->push_back({"releases", ToString(*oldest)});
-  }
+  return oldest;
 }
 
 bool IsEssentialField(std::string_view name) {

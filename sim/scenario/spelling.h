@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "raft/base/behavior.h"
 #include "sim/faults/victim.h"
 #include "sim/scenario/field_text.h"
 
@@ -27,9 +28,10 @@ absl::Status ExpandFaultFields(const std::vector<Word>& known, uint32_t nodes,
 // Converts percentages to parts per million. In a file that `has_units`, a
 // probability such as 10 is refused, because it probably means 10%.
 absl::Status ExpandPercentages(bool has_units, std::vector<Word>* fields);
-// Translates the limits in a `config` line with which files of release 1.6 or
-// earlier could select the behavior of an older release.
-void ReplaceFormerLimits(std::vector<Word>* fields);
+// Removes the limits in a `config` line with which files of release 1.6 or
+// earlier could select the behavior of an older release. Returns that
+// release, if the line selects one.
+std::optional<raft::Release> RemoveFormerLimits(std::vector<Word>* fields);
 
 // Whether the default of this field of a fault is unlikely to be intended.
 bool IsEssentialField(std::string_view name);

@@ -145,10 +145,16 @@ size_t SimulatedRun::voters() const {
 }
 
 std::string SimulatedRun::Headline() const {
+  const std::vector<raft::Release>& named = scenario_.config.releases;
+  std::string releases;
+  for (size_t i = 0; i < scenario_.config.nodes && !named.empty(); ++i) {
+    absl::StrAppend(&releases, i == 0 ? " of releases " : "/",
+                    ToString(named[std::min(i, named.size() - 1)]));
+  }
   return absl::StrCat(
-      "seed ", scenario_.seed, ": ", scenario_.config.nodes, " members, ",
-      Seconds(raft::Duration(end_us_)), ", ", Grouped(steps_), " steps",
-      scenario_.disabled_rules.empty() ? "" : "; disabled rules: ",
+      "seed ", scenario_.seed, ": ", scenario_.config.nodes, " members",
+      releases, ", ", Seconds(raft::Duration(end_us_)), ", ", Grouped(steps_),
+      " steps", scenario_.disabled_rules.empty() ? "" : "; disabled rules: ",
       absl::StrJoin(scenario_.disabled_rules, ", "));
 }
 
