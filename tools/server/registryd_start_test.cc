@@ -206,6 +206,16 @@ TEST_F(RegistrydStartTest, ClosedStandardFilesStayClosed) {
 
 // ------------------------------------------------------------------- signals
 
+// Returns the exit code of a child that got a signal while it opened `fifo`.
+// ThreadSanitizer postpones the signal's handler until that call returns.
+int WaitForStop(ChildProcess* child, [[maybe_unused]] const std::string& fifo) {
+#if defined(__SANITIZE_THREAD__)
+  const std::fstream both_ends(fifo, std::ios::in | std::ios::out);
+  EXPECT_TRUE(both_ends.is_open());
+#endif
+  return child->Wait();
+}
+
 TEST_F(RegistrydStartTest, AStopDuringRecoveryIsPromptAndClean) {
   const std::string directory = MakeSlowNode("n1", "disk");
   for (const int number : {SIGTERM, SIGINT}) {
@@ -214,7 +224,8 @@ TEST_F(RegistrydStartTest, AStopDuringRecoveryIsPromptAndClean) {
         Start(Words{kRegistryd} + Flags("n1"));
     watch.WaitForOpen();
     child->Signal(number);
-    EXPECT_EQ(child->Wait(), 0) << ReadFile(err_);
+    EXPECT_EQ(WaitForStop(child.get(), directory + "/disk"), 0)
+        << ReadFile(err_);
   }
 }
 
@@ -233,7 +244,7 @@ TEST_F(RegistrydStartTest, AStopDuringRecoveryReachesPid1) {
       ReadFile("/proc/" + pid + "/task/" + pid + "/children");
   ASSERT_NE(children, "");
   kill(std::stoi(children), SIGTERM);
-  EXPECT_EQ(outer->Wait(), 0) << ReadFile(err_);
+  EXPECT_EQ(WaitForStop(outer.get(), directory + "/disk"), 0) << ReadFile(err_);
 }
 
 // Half a data directory is no success.
@@ -243,7 +254,7 @@ TEST_F(RegistrydStartTest, AFormatThatIsStoppedFails) {
   const std::unique_ptr<ChildProcess> child = Start(Format("n1"));
   watch.WaitForOpen();
   child->Signal(SIGINT);
-  EXPECT_EQ(child->Wait(), 128 + SIGINT);
+  EXPECT_EQ(WaitForStop(child.get(), directory + "/identity"), 128 + SIGINT);
 }
 
 // ------------------------------------------------------------- surroundings
