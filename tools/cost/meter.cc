@@ -7,6 +7,10 @@
 #include <new>
 #include <utility>
 
+#ifdef RAREGISTRY_SANITIZED
+#include <sanitizer/allocator_interface.h>
+#endif
+
 namespace raregistry::cost {
 namespace {
 
@@ -42,8 +46,19 @@ namespace cost = raregistry::cost;
 // NOLINTNEXTLINE(bugprone-reserved-identifier): the compiler calls this name.
 extern "C" void __sanitizer_cov_trace_pc() { ++cost::blocks; }
 
-// A sanitizer has its own allocator. The array and nothrow forms call these.
-#ifndef RAREGISTRY_SANITIZED
+#ifdef RAREGISTRY_SANITIZED
+// A sanitizer has its own allocator, whose hook counts the allocated bytes as
+// work. Without a header, the bytes that stay in use are unknown.
+[[maybe_unused]] static const int kHooks =
+    __sanitizer_install_malloc_and_free_hooks(
+        [](const volatile void* /*memory*/, size_t size) {
+          if (cost::current == nullptr) return;
+          cost::current->allocated +=
+              static_cast<int64_t>(sizeof(cost::Header) + size);
+        },
+        [](const volatile void* /*memory*/) {});
+#else
+// The array and nothrow forms call these.
 void* operator new(size_t size) {
   void* const memory = std::malloc(sizeof(cost::Header) + size);
   if (memory == nullptr) std::abort();
