@@ -45,7 +45,13 @@ TEST_F(ProcessEnvironmentTest, AnUnkillableProcessIsNamed) {
 }
 
 TEST_F(ProcessEnvironmentTest, ACommandEndsWithItsLockWithoutProc) {
-  const std::string no_proc = "unshare -m sh -c 'mount -t tmpfs none /proc && ";
+  std::string no_proc = "unshare -m sh -c 'mount -t tmpfs none /proc && ";
+#ifdef RAREGISTRY_SANITIZED
+  // LeakSanitizer fails without /proc, and also reads its options from there.
+  no_proc +=
+      "mkdir /proc/self && printf \"ASAN_OPTIONS=detect_leaks=0\\0\" "
+      ">/proc/self/environ && ";
+#endif
   TEST_NEEDS(Works(no_proc + "true'"), "a mount namespace");
   const Child child =
       Start("exec " + no_proc +
