@@ -13,6 +13,7 @@
 #include "gtest/gtest.h"
 #include "net/runtime/address.h"
 #include "net/runtime/tcp_transport.h"
+#include "net/tls/probe.h"
 
 namespace {
 
@@ -36,6 +37,7 @@ Names& names() {
       *new Names{.addresses = {{"fast.test", {"127.0.0.1"}},
                                {"slow.test", {"127.0.0.1"}},
                                {"two.test", {"127.0.0.2", "127.0.0.1"}},
+                               {"twice.test", {"127.0.0.1", "127.0.0.1"}},
                                {"debian.test", {"127.0.1.1"}},
                                {"router.test", {"203.0.113.1"}},
                                {"later.test", {}}}};
@@ -123,6 +125,18 @@ TEST_F(NameLookupTest, OneThatHangsHoldsUpNobodyElse) {
   Dial("slow.test");
   WaitFor(Dial("fast.test"));
   transport_.reset();  // nor the end
+}
+
+TEST_F(NameLookupTest, AProbeGivesUpOnALookupThatHangs) {
+  names().Hold(true);
+  EXPECT_FALSE(WantsTls("slow.test" + port_, raft::Millis(10)));
+  EXPECT_TRUE(Listens("fast.test" + port_, raft::Millis(60'000)));
+}
+
+TEST_F(NameLookupTest, ListsARepeatedAddressOnce) {
+  int error = 0;
+  EXPECT_EQ(ResolveAddress({.host = "twice.test", .port = 1}, 0, &error).size(),
+            1U);
 }
 
 TEST_F(NameLookupTest, AnAnswerThatComesAfterItsDialServesTheNext) {

@@ -3,9 +3,12 @@
 #include <asio.hpp>
 #include <asio/ssl.hpp>
 #include <chrono>
+#include <optional>
 #include <string>
 
 #include "net/runtime/address.h"
+#include "net/runtime/event_loop.h"
+#include "net/runtime/name_lookup.h"
 #include "raft/wire/codec.h"
 #include "raft/wire/frame.h"
 
@@ -14,7 +17,7 @@ namespace raregistry::net {
 namespace {
 
 using asio::ip::tcp;
-using Endpoints = tcp::resolver::results_type;
+using Endpoints = NameLookup::Endpoints;
 
 bool TakesTls(const Endpoints& where, raft::Duration patience) {
   asio::io_context io;
@@ -57,20 +60,23 @@ bool HangsUpOnPlaintext(const Endpoints& where, raft::Duration patience) {
   return hangs_up;
 }
 
-// Empty: it is no address.
-Endpoints EndpointsAt(const std::string& address) {
+// Returns no endpoint if `address` is malformed or unknown, or if the lookup
+// has not ended by `deadline`.
+Endpoints EndpointsAt(const std::string& address, raft::Time deadline) {
   const absl::StatusOr<Address> where = ParseAddress(address);
   if (!where.ok()) return {};
-  asio::io_context io;
-  asio::error_code ignored;
-  return tcp::resolver(io).resolve(where->host, std::to_string(where->port),
-                                   tcp::resolver::numeric_service, ignored);
+  std::optional<Endpoints> found;
+  EventLoop loop;
+  loop.names().Find(*where, [&found](const Endpoints& all) { found = all; });
+  while (!found.has_value() && Now() < deadline) loop.Turn(deadline);
+  return found.value_or(Endpoints());
 }
 
 }  // namespace
 
 bool WantsTls(const std::string& address, raft::Duration patience) {
-  const Endpoints found = EndpointsAt(address);
+  constexpr raft::Duration kLookupWait = raft::Millis(1'000);
+  const Endpoints found = EndpointsAt(address, Now() + kLookupWait);
   // In this order: a member without TLS counts a handshake as a refused frame,
   // which would mislead the operator who looks for the cause of an outage.
   return HangsUpOnPlaintext(found, patience) && TakesTls(found, patience);
@@ -80,7 +86,7 @@ bool Listens(const std::string& address, raft::Duration patience) {
   asio::io_context io;
   tcp::socket socket(io);
   bool listens = false;
-  asio::async_connect(socket, EndpointsAt(address),
+  asio::async_connect(socket, EndpointsAt(address, raft::Time::Never()),
                       [&](const asio::error_code& failed,
                           const tcp::endpoint&) { listens = !failed; });
   io.run_for(std::chrono::microseconds(patience.value()));

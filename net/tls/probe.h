@@ -9,7 +9,7 @@
 namespace raregistry::net {
 
 // Whether the port at `address` accepts only TLS. Waits at most `patience` for
-// each response.
+// each response, and one second for the lookup of the host's name.
 bool WantsTls(const std::string& address, raft::Duration patience);
 
 // Whether `address` accepts a TCP connection.
