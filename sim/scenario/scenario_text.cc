@@ -525,8 +525,11 @@ absl::Status ReadStatement(const std::vector<Word>& words, Reading* reading) {
     status = ExpandPercentages(reading->has_units, &fields);
     if (!status.ok()) return status;
     const std::optional<raft::Release> implied = RemoveFormerLimits(&fields);
-    if (implied.has_value() && scenario.config.releases.empty()) {
-      scenario.config.releases = {*implied};  // unless the line names releases
+    reading->names_releases |=
+        std::ranges::count(fields, "releases", &Word::name) > 0;
+    if (implied.has_value() && !reading->names_releases) {
+      std::vector<raft::Release>& oldest = scenario.config.releases;
+      if (oldest.empty() || *implied < oldest[0]) oldest = {*implied};
     }
     FieldReader reader(std::move(fields));
     reader.Read(&scenario.config);

@@ -318,7 +318,8 @@ TEST(ScenarioTextTest, ReadableLinesMeanTheSameAsThoseOfRelease15) {
        "Partition side=8 with=n3 way=in length_us=1"},
       {"Partition side=n1,n3 length=1us", "Partition side=4 length_us=1"},
       {"Topology cuts=n1>n3,n2>n1 length=1us", "Topology cuts=260 length_us=1"},
-      {"ClientCut members=n2,n5 length=1us", "ClientCut members=18 length_us=1"},
+      {"ClientCut members=n2,n5 length=1us",
+       "ClientCut members=18 length_us=1"},
       {"Clog from=client1 to=n2 length=1us", "Clog from=6 to=1 length_us=1"},
       {"Weather profile.tail=2.5% profile.tail_us=1ms length=1us",
        "Weather profile.tail=25000 profile.tail_us=1000 length_us=1"}};
@@ -331,8 +332,9 @@ TEST(ScenarioTextTest, ReadableLinesMeanTheSameAsThoseOfRelease15) {
 
 TEST(ScenarioTextTest, TheRunLastsAsLongAsItsLinesNeed) {
   const Scenario scenario =
-      Read("at 9s Kill victim=n1 length=5s\nat 10s Kill victim=n2\n"
-           "op 30s ListRegistries")
+      Read(
+          "at 9s Kill victim=n1 length=5s\nat 10s Kill victim=n2\n"
+          "op 30s ListRegistries")
           .scenario;
   EXPECT_EQ(scenario.plan.heal_at_us, 15'000'000);
   EXPECT_GT(scenario.EndUs(), 30'000'000);
@@ -404,6 +406,9 @@ TEST(ScenarioTextTest, ALimitOfZeroStillSelectsItsRelease) {
     EXPECT_EQ(releases(std::string("releases=1.6") + separator +
                        "bounds.node.holder_wait=0"),
               std::vector{raft::Release::k1_6});
+    EXPECT_EQ(releases(std::string("bounds.node.holder_wait=0") + separator +
+                       "bounds.node.work_per_turn=0"),
+              std::vector{raft::Release::k1_4});
   }
 }
 

@@ -19,6 +19,7 @@ struct Reading {
   CheckCondition check_condition;
   ScenarioFile file = {};
   std::optional<NamesLine> names = {};
+  bool names_releases = false;  // Some `config` line has the field `releases`.
 };
 
 // Read `config` first, because the faults depend on the number of nodes.
