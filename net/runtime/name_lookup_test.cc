@@ -129,7 +129,9 @@ TEST_F(NameLookupTest, OneThatHangsHoldsUpNobodyElse) {
 
 TEST_F(NameLookupTest, AProbeGivesUpOnALookupThatHangs) {
   names().Hold(true);
-  EXPECT_FALSE(WantsTls("slow.test" + port_, raft::Millis(10)));
+  const raft::Duration wait = raft::Millis(10);
+  EXPECT_EQ(FindTlsOnly({"slow.test" + port_, "fast.test" + port_}, wait, wait),
+            "");
   EXPECT_TRUE(Listens("fast.test" + port_, raft::Millis(60'000)));
 }
 

@@ -3,8 +3,9 @@
 #include <asio.hpp>
 #include <asio/ssl.hpp>
 #include <chrono>
-#include <optional>
+#include <map>
 #include <string>
+#include <utility>
 
 #include "net/runtime/address.h"
 #include "net/runtime/event_loop.h"
@@ -60,33 +61,45 @@ bool HangsUpOnPlaintext(const Endpoints& where, raft::Duration patience) {
   return hangs_up;
 }
 
-// Returns no endpoint if `address` is malformed or unknown, or if the lookup
-// has not ended by `deadline`.
-Endpoints EndpointsAt(const std::string& address, raft::Time deadline) {
-  const absl::StatusOr<Address> where = ParseAddress(address);
-  if (!where.ok()) return {};
-  std::optional<Endpoints> found;
-  EventLoop loop;
-  loop.names().Find(*where, [&found](const Endpoints& all) { found = all; });
-  while (!found.has_value() && Now() < deadline) loop.Turn(deadline);
-  return found.value_or(Endpoints());
-}
-
 }  // namespace
 
-bool WantsTls(const std::string& address, raft::Duration patience) {
-  constexpr raft::Duration kLookupWait = raft::Millis(1'000);
-  const Endpoints found = EndpointsAt(address, Now() + kLookupWait);
-  // In this order: a member without TLS counts a handshake as a refused frame,
-  // which would mislead the operator who looks for the cause of an outage.
-  return HangsUpOnPlaintext(found, patience) && TakesTls(found, patience);
+std::string FindTlsOnly(const std::vector<std::string>& addresses,
+                        raft::Duration lookup_wait, raft::Duration patience) {
+  const raft::Time deadline = Now() + lookup_wait;
+  std::map<size_t, Endpoints> found;  // by the position in `addresses`
+  EventLoop loop;
+  size_t unprobed = 0;
+  for (size_t i = 0; i < addresses.size(); ++i) {
+    const absl::StatusOr<Address> where = ParseAddress(addresses[i]);
+    if (!where.ok()) continue;
+    ++unprobed;
+    loop.names().Find(*where,
+                      [&found, i](const Endpoints& all) { found[i] = all; });
+  }
+  while (unprobed > 0) {
+    loop.Turn(deadline);
+    if (found.empty() && Now() >= deadline) break;
+    for (const auto& [i, where] : std::exchange(found, {})) {
+      --unprobed;
+      // In this order: a member without TLS counts a handshake as a refused
+      // frame, which would mislead the operator who looks for the cause of an
+      // outage.
+      if (HangsUpOnPlaintext(where, patience) && TakesTls(where, patience)) {
+        return addresses[i];
+      }
+    }
+  }
+  return "";
 }
 
 bool Listens(const std::string& address, raft::Duration patience) {
+  const absl::StatusOr<Address> where = ParseAddress(address);
+  if (!where.ok()) return false;
+  int error = 0;  // Nothing listens at an unknown name.
   asio::io_context io;
   tcp::socket socket(io);
   bool listens = false;
-  asio::async_connect(socket, EndpointsAt(address, raft::Time::Never()),
+  asio::async_connect(socket, ResolveAddress(*where, 0, &error),
                       [&](const asio::error_code& failed,
                           const tcp::endpoint&) { listens = !failed; });
   io.run_for(std::chrono::microseconds(patience.value()));

@@ -3,16 +3,20 @@
 #define RAREGISTRY_NET_TLS_PROBE_H_
 
 #include <string>
+#include <vector>
 
 #include "raft/base/types.h"
 
 namespace raregistry::net {
 
-// Whether the port at `address` accepts only TLS. Waits at most `patience` for
-// each response, and one second for the lookup of the host's name.
-bool WantsTls(const std::string& address, raft::Duration patience);
+// Returns one of `addresses` whose port accepts only TLS, or an empty string.
+// Waits at most `lookup_wait` for the lookups of all host names together, and
+// `patience` for each response.
+std::string FindTlsOnly(const std::vector<std::string>& addresses,
+                        raft::Duration lookup_wait, raft::Duration patience);
 
-// Whether `address` accepts a TCP connection.
+// Whether `address` accepts a TCP connection. The lookup of its name has no
+// deadline, because a recovery must not take a running member for stopped.
 bool Listens(const std::string& address, raft::Duration patience);
 
 }  // namespace raregistry::net

@@ -173,14 +173,13 @@ std::string Invocation::TlsTrouble() const {
     const std::string trouble = gate->trouble();
     return trouble.empty() ? "" : "TLS: " + Shown(trouble);
   }
-  for (const std::string& endpoint : endpoints()) {
-    if (net::WantsTls(endpoint, raft::Millis(300))) {
-      return endpoint +
-             " requires TLS: set --tls or RAREGISTRY_TLS to a directory that "
-             "contains the cluster's ca.crt";
-    }
-  }
-  return "";
+  // A lookup that outlasts the timeout cannot have led to a connection.
+  const std::string endpoint =
+      net::FindTlsOnly(endpoints(), timeout(), raft::Millis(300));
+  if (endpoint.empty()) return "";
+  return endpoint +
+         " requires TLS: set --tls or RAREGISTRY_TLS to a directory that "
+         "contains the cluster's ca.crt";
 }
 
 void Invocation::SayWhatHelps(const registry::Failure& failure) const {
