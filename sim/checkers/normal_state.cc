@@ -35,7 +35,8 @@ uint64_t HeapOf(const T& value) {
 StateMachine Settled(StateMachine state) {
   state.AbandonSnapshot();
   state.BoundCosts(1);
-  state.set_behavior({});  // Older releases count less as memory.
+  // Releases before 1.5 do not count the values of queue positions as memory.
+  state.set_behavior({});
   state.FreeEnded(UINT64_MAX);
   state.ClearChanges();
   state.TakeDrops();
