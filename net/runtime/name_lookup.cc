@@ -12,11 +12,10 @@
 #include "net/runtime/descriptors.h"
 
 namespace raregistry::net {
-namespace {
 
 using asio::ip::tcp;
 
-NameLookup::Endpoints Resolve(const Address& address) {
+std::vector<tcp::endpoint> ResolveForDial(const Address& address) {
   ReserveStandardDescriptors();
   int error = 0;  // The caller treats every failure as an empty answer.
   NameLookup::Endpoints found = ResolveAddress(address, 0, &error);
@@ -32,8 +31,6 @@ NameLookup::Endpoints Resolve(const Address& address) {
   }
   return found;
 }
-
-}  // namespace
 
 // This avoids Asio's resolver, in which the number of mutex operations depends
 // on Asio's release. Each such operation is a step of an application's
@@ -104,7 +101,9 @@ void NameLookup::Ask(const std::string& key, const Address& address) {
     });
   };
   try {
-    std::thread([answer, address] { answer(Resolve(address)); }).detach();
+    std::thread([answer, address] {
+      answer(ResolveForDial(address));
+    }).detach();
   } catch (const std::system_error&) {
     answer({});  // there may be no more threads; the next dial asks again
   }

@@ -21,6 +21,10 @@ namespace raregistry::net {
 std::vector<asio::ip::tcp::endpoint> ResolveAddress(const Address& address,
                                                     int flags, int* error);
 
+// Likewise, but a name for localhost always has both loopback addresses, and a
+// failed lookup gives no endpoints.
+std::vector<asio::ip::tcp::endpoint> ResolveForDial(const Address& address);
+
 // The C library looks up one name a thread, and may take longer for it than a
 // dial is waited for:
 //   n1's machine is off, and its name takes 5 s to fail; n2 dials n1 and n3,

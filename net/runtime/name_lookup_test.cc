@@ -40,6 +40,7 @@ Names& names() {
                                {"twice.test", {"127.0.0.1", "127.0.0.1"}},
                                {"debian.test", {"127.0.1.1"}},
                                {"router.test", {"203.0.113.1"}},
+                               {"unlisted.localhost", {}},
                                {"later.test", {}}}};
   return all;
 }
@@ -132,7 +133,10 @@ TEST_F(NameLookupTest, AProbeGivesUpOnALookupThatHangs) {
   const raft::Duration wait = raft::Millis(10);
   EXPECT_EQ(FindTlsOnly({"slow.test" + port_, "fast.test" + port_}, wait, wait),
             "");
-  EXPECT_TRUE(Listens("fast.test" + port_, raft::Millis(60'000)));
+}
+
+TEST_F(NameLookupTest, AProbeFindsALocalhostNameWithoutDns) {
+  EXPECT_TRUE(Listens("unlisted.localhost" + port_, raft::Millis(60'000)));
 }
 
 TEST_F(NameLookupTest, ListsARepeatedAddressOnce) {

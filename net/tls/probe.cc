@@ -95,11 +95,10 @@ std::string FindTlsOnly(const std::vector<std::string>& addresses,
 bool Listens(const std::string& address, raft::Duration patience) {
   const absl::StatusOr<Address> where = ParseAddress(address);
   if (!where.ok()) return false;
-  int error = 0;  // Nothing listens at an unknown name.
   asio::io_context io;
   tcp::socket socket(io);
   bool listens = false;
-  asio::async_connect(socket, ResolveAddress(*where, 0, &error),
+  asio::async_connect(socket, ResolveForDial(*where),
                       [&](const asio::error_code& failed,
                           const tcp::endpoint&) { listens = !failed; });
   io.run_for(std::chrono::microseconds(patience.value()));
