@@ -77,7 +77,6 @@ WorkloadOptions WorkloadOptionsOf(const Scenario& scenario) {
       .watch = raft::Micros(config.watch_us),
       // Beside workloads, the clients are anonymous, as the programs are.
       .accounts = config.accounts && scenario.workloads.empty(),
-      .keeps_history = !config.accounts,
       .judge_ages =
           std::ranges::none_of(scenario.plan.faults, BreaksClocks) &&
           std::ranges::none_of(scenario.plan.lingering, BreaksNodeClock),

@@ -35,17 +35,6 @@ registry::Caller CallerWith(const std::string& secret) {
   return {.secret_sha256 = secret.empty() ? "" : HashOfSecret(secret)};
 }
 
-// The registry that a body is about; empty: none.
-template <typename... Ts>
-std::string RegistryOf(const std::variant<Ts...>& operation) {
-  return std::visit(
-      [](const auto& kind) -> std::string {
-        if constexpr (requires { kind.registry; }) return kind.registry;
-        return "";
-      },
-      operation);
-}
-
 void DrawLimits(const WorkloadOptions& world, Draws* draws,
                 registry::ClientOptions* options) {
   if (world.degraded_sync_us > 0) {
@@ -75,7 +64,8 @@ Workload::Workload(const WorkloadOptions& options,
       scheduler_(scheduler),
       network_(network),
       violations_(violations),
-      trail_(trail) {
+      trail_(trail),
+      scope_(*operations) {
   Draws common(options_.seed, Stream::kClient, options_.clients);
   const bool same = common.Chance(500'000);
   const int64_t ttl_ms = common.Between(600, 4'000);
@@ -270,20 +260,12 @@ void Workload::Issue(uint32_t client, CallBody body, bool progress) {
                   .known = order_.acknowledged(),
                   .asked = scheduler_->now()};
   if (operation.has_value()) {
-    // A history holds what the first release had.
-    const auto* read = std::get_if<ReadOperation>(&*operation);
-    const auto* command = std::get_if<Operation>(&*operation);
-    const raft::Version since =
-        read != nullptr ? VersionOf(*read) : VersionOf(*command);
-    const std::string registry =
-        read != nullptr ? RegistryOf(*read) : RegistryOf(*command);
-    const bool creates =
-        command != nullptr &&
-        std::holds_alternative<registry::CreateRegistry>(*command);
-    pending.in_history = options_.keeps_history &&
-                         since == raft::kFirstVersion && !IsPassing(registry) &&
-                         (registry != kLocks || creates);
-    if (pending.in_history && creates) created_.insert(registry);
+    pending.in_history = scope_.Includes(*operation);
+    const auto* create = std::get_if<registry::CreateRegistry>(
+        std::get_if<Operation>(&*operation));
+    if (pending.in_history && create != nullptr) {
+      created_.insert(create->registry);
+    }
     pending.number = pending.in_history
                          ? recorder_.Called(client * 1000 + caller.life,
                                             *std::move(operation), NowNs())

@@ -24,6 +24,7 @@
 #include "registry/client/client_link.h"
 #include "sim/checkers/cluster_checker.h"
 #include "sim/checkers/lease_oracle.h"
+#include "sim/cluster/history_scope.h"
 #include "sim/cluster/trail.h"
 #include "sim/scenario/scenario.h"
 #include "sim/world/random.h"
@@ -48,7 +49,6 @@ struct WorkloadOptions {
   // asked for; 0: not judged.
   raft::Duration watch;
   bool accounts = false;  // clients have secrets
-  bool keeps_history = true;  // which knows of no permissions
   // The clocks of all members keep to the declared error: what they say of the
   // age of an answer counts.
   bool judge_ages = false;
@@ -233,6 +233,7 @@ class Workload : public ApplyWitness {
   Violations* const violations_;
   Trail* const trail_;
   std::vector<std::unique_ptr<Client>> clients_;
+  const HistoryScope scope_;
   registry::checker::HistoryRecorder recorder_;
   std::set<std::string> created_;  // the registries that the history covers
   registry::checker::ApplyOrderChecker order_;

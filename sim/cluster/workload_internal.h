@@ -20,7 +20,7 @@
 
 namespace raregistry::sim {
 
-// Whether this is a temporary registry, which the history does not cover.
+// Whether this is a registry that the clients create and drop.
 inline bool IsPassing(std::string_view registry) {
   return registry.starts_with(kPassing);
 }

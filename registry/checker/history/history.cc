@@ -18,6 +18,7 @@ constexpr std::string_view NameOf(const CreateRegistry&) {
   return "create_registry";
 }
 constexpr std::string_view NameOf(const Register&) { return "register"; }
+constexpr std::string_view NameOf(const Claim&) { return "claim"; }
 constexpr std::string_view NameOf(const Unregister&) { return "unregister"; }
 constexpr std::string_view NameOf(const UpdateValue&) { return "update"; }
 constexpr std::string_view NameOf(const EndProcess&) { return "end_process"; }
@@ -25,7 +26,6 @@ constexpr std::string_view NameOf(const EndProcess&) { return "end_process"; }
 constexpr std::string_view NameOf(const MarkSessions&) { return ""; }
 constexpr std::string_view NameOf(const ForgetReplies&) { return ""; }
 constexpr std::string_view NameOf(const CloseSessions&) { return ""; }
-constexpr std::string_view NameOf(const Claim&) { return ""; }
 constexpr std::string_view NameOf(const SetMetadata&) { return ""; }
 constexpr std::string_view NameOf(const DropRegistry&) { return ""; }
 constexpr std::string_view NameOf(const SetHost&) { return ""; }
@@ -172,6 +172,9 @@ void WriteArguments(const Register& op, Writer* out) {
   out->Member("value", op.value);
   out->Optional("process", op.process);
 }
+void WriteArguments(const Claim& op, Writer* out) {
+  WriteArguments(Register{op.registry, op.key, op.value, op.process}, out);
+}
 void WriteArguments(const Unregister& op, Writer* out) {
   out->Member("registry", op.registry);
   out->Member("key", op.key);
@@ -198,7 +201,6 @@ void WriteArguments(const EndProcess& op, Writer* out) {
 void WriteArguments(const MarkSessions&, Writer*) { CHECK(false); }
 void WriteArguments(const ForgetReplies&, Writer*) { CHECK(false); }
 void WriteArguments(const CloseSessions&, Writer*) { CHECK(false); }
-void WriteArguments(const Claim&, Writer*) { CHECK(false); }
 void WriteArguments(const SetMetadata&, Writer*) { CHECK(false); }
 void WriteArguments(const DropRegistry&, Writer*) { CHECK(false); }
 void WriteArguments(const SetHost&, Writer*) { CHECK(false); }

@@ -57,6 +57,7 @@ enum class Op {
   kExpireSessions,
   kCreateRegistry,
   kRegister,
+  kClaim,
   kUnregister,
   kUpdate,
   kEndProcess,
@@ -72,12 +73,14 @@ struct OpRule {
   MemberSet required;
   MemberSet allowed;
 };
-constexpr std::array<OpRule, 13> kOps = {{
+constexpr std::array<OpRule, 14> kOps = {{
     {"open_session", Op::kOpenSession, SetOf(kNonce, kTtl), kName},
     {"end_session", Op::kEndSession, 0, kName | SetOf(kTarget)},
     {"expire_sessions", Op::kExpireSessions, SetOf(kSessions), kName},
     {"create_registry", Op::kCreateRegistry, SetOf(kRegistry, kKind), kName},
     {"register", Op::kRegister, SetOf(kRegistry, kKey, kValue),
+     kName | SetOf(kProcess)},
+    {"claim", Op::kClaim, SetOf(kRegistry, kKey, kValue),
      kName | SetOf(kProcess)},
     {"unregister", Op::kUnregister, SetOf(kRegistry, kKey),
      kName | SetOf(kProcess, kAnyOwner)},
@@ -416,6 +419,9 @@ HistoryOperation OperationOf(FlatLine* line) {
     case Op::kRegister:
       return Register{std::move(line->registry), std::move(line->key),
                       std::move(line->value), line->process};
+    case Op::kClaim:
+      return Claim{std::move(line->registry), std::move(line->key),
+                   std::move(line->value), line->process};
     case Op::kUnregister:
       return Unregister{std::move(line->registry), std::move(line->key),
                         line->process, line->any_owner};

@@ -13,6 +13,7 @@ absl::Status Invalid(const char* what) {
 // An answer under which the command was refused before anything was looked at:
 // it tells neither of the session nor of the key.
 bool RefusedUnseen(const CommandReply& reply) {
+  if (reply.error == Error::kPermissionDenied) return true;
   return (reply.error == Error::kInvalid || reply.error == Error::kTooLarge) &&
          !reply.current.has_value();
 }
@@ -115,7 +116,13 @@ void Collector::AddCommand(const Call& call, const Operation& operation,
     }
     KeyOp* op = NewKeyOp(call, operation);
     SetAnswer(call, reply, op);
+    // A claim that finds another holder observes it, as a refused registration
+    // does. If the claim is queued, it may then take effect at any later time.
+    const bool taken =
+        op->claim && op->current.has_value() && op->current->pid != op->pid;
+    if (taken) op->error = Error::kAlreadyRegistered;
     NoteKind(*registry, *op);
+    if (taken && reply.error == Error::kOk) NewKeyOp(call, operation);
     return;
   }
   AddSessionCommand(call, operation, &reply);
@@ -208,6 +215,7 @@ void Collector::AddRead(const Call& call, const ReadOperation& operation,
                       call.entry->call_ns, call.returned());
   const bool refused =
       reply.error == Error::kInvalid ||
+      reply.error == Error::kPermissionDenied ||
       (reply.error == Error::kTooLarge && reply.detail != "registrations");
   if (refused) return;
   const auto* list = std::get_if<ListRegistries>(&operation);
@@ -310,6 +318,12 @@ KeyOp* Collector::NewKeyOp(const Call& call, const Operation& operation) {
     op->kind = KeyOpKind::kRegister;
     op->value = ToKeyValue(add->value);
     process = add->process;
+  } else if (const auto* claim = std::get_if<Claim>(&operation)) {
+    op = NewKeyOp(call, claim->registry, claim->key);
+    op->kind = KeyOpKind::kRegister;
+    op->claim = true;
+    op->value = ToKeyValue(claim->value);
+    process = claim->process;
   } else if (const auto* remove = std::get_if<Unregister>(&operation)) {
     op = NewKeyOp(call, remove->registry, remove->key);
     op->kind = KeyOpKind::kUnregister;

@@ -243,8 +243,8 @@ std::string Arguments(const KeyOp& op, const std::vector<std::string>& texts) {
     case KeyOpKind::kEndProcess:
       return "end of process " + Describe(op.pid);
     case KeyOpKind::kRegister:
-      return "register " + Describe(op.value, texts) + " for " +
-             Describe(op.pid);
+      return (op.claim ? "claim " : "register ") + Describe(op.value, texts) +
+             " for " + Describe(op.pid);
     case KeyOpKind::kUnregister:
       return "unregister by " + Describe(op.pid) +
              (op.any_owner ? " of any owner" : "");

@@ -57,6 +57,7 @@ struct KeyOp {
   Error error = Error::kOk;
   bool answered = false;
   bool any_owner = false;
+  bool claim = false;    // kRegister: a Claim
   bool add = false;      // kUpdate: an AddValue
   uint32_t end = kNoOp;  // the operation on this key that ends its session
   uint64_t client = 0;

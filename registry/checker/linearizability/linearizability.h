@@ -4,9 +4,9 @@
 // another's call comes before it (Herlihy and Wing 1990; that single objects
 // may be judged one by one is their theorem 1).
 //
-// What is judged, key by key: register, unregister, update, lookup, count of a
-// key. Sessions and registries are judged by simple rules over time, as they
-// reach over keys (see Soundness). `count` of a registry, `keys` and
+// What is judged, key by key: register, claim, unregister, update, lookup,
+// count of a key. Sessions and registries are judged by simple rules over time,
+// as they reach over keys (see Soundness). `count` of a registry, `keys` and
 // `registries` are left to ApplyOrderChecker.
 //
 // Soundness: a legal history is never called illegal.
@@ -16,6 +16,8 @@
 //     it alive was asked for, unless its end was told; its registrations end
 //     with it, key by key, at moments that may differ (that loosens the API's
 //     promise, under which they end at once; ApplyOrderChecker keeps it).
+//   - A queued claim may get its name whenever that is free, or never. The
+//     order of a queue is left to ApplyOrderChecker.
 //   - Registries stand from some moment on; an answer that there was none says
 //     nothing about the key.
 // What is not seen: that a session ended too early (leases are judged
