@@ -39,7 +39,9 @@ ClusterChecker::ClusterChecker(uint32_t nodes, Violations* violations,
       grace_(nodes),
       deposed_answers_(nodes),
       watches_(nodes),
-      versions_(nodes) {}
+      versions_(nodes),
+      derived_(nodes),
+      steady_(nodes) {}
 
 void ClusterChecker::Report(std::string_view checker, uint32_t node,
                             std::string text) {
@@ -62,6 +64,7 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   deposed_answers_.OnBoot(node);
   watches_.OnBoot(node);
   versions_.OnBoot(node);
+  steady_.OnBoot(node, booted);
   view.needs = raft.needs();
   view.reads_forwarded = 0;
   view.expiries_refused = 0;
@@ -106,6 +109,7 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
                                     lease_ends_.OnSessionChange(node, change);
                                   });
   CheckInvariants(node, raft, view.before);
+  Report("derived_state", node, derived_.OnBoot(node, booted));
 }
 
 // Also of what a snapshot took the place of; Term(0) where there is nothing.
@@ -141,7 +145,8 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
       leads ? std::optional<Term>(raft.term()) : std::nullopt;
   OnEvent(node, leads_in, event, stepped);
   const auto* receive = std::get_if<raft::Receive>(&event);
-  if (receive != nullptr) OnReadAsked(raft, *receive);
+  if (receive != nullptr) reads_.OnReceived(*receive, raft);
+  steady_.OnStep(node, now, event, effects);
   for (const registry::Effect& effect : effects) {
     if (const auto* persist = std::get_if<raft::Persist>(&effect)) {
       OnPersist(node, leads, *persist);
@@ -218,6 +223,7 @@ void ClusterChecker::OnTurnEnd(uint32_t node, const registry::Node& stepped,
   }
   Report("bounds", node, WhyTooMuch(LoadOf(stepped)));
   Report("bounds", node, watches_.WhyNot(node, stepped.watchers()));
+  Report("derived_state", node, derived_.OnTurnEnd(node, stepped));
 }
 
 void ClusterChecker::OnMoved(uint32_t node, const registry::Node& stepped,
@@ -249,6 +255,7 @@ void ClusterChecker::OnMoved(uint32_t node, const registry::Node& stepped,
   if (after.commit > before.commit) AdvanceCommit(node, stepped, before.commit);
   // Within one term logs only follow the leader's.
   if (news || after.last_term != before.last_term) CheckSuccession();
+  Report("derived_state", node, derived_.OnMoved(node, stepped));
 }
 
 void ClusterChecker::OnEvent(uint32_t node, std::optional<Term> leads_in,
@@ -400,7 +407,8 @@ void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,
   } else if (const auto* asks = std::get_if<raft::ReadIndexRequest>(&message)) {
     reads_.OnSent(self, *asks, committed());
   } else if (const auto* read = std::get_if<raft::ReadIndexReply>(&message)) {
-    if (read->ok) OnReadIndex(node, raft, send.to, *read);
+    Report("read_index_is_current", node,
+           reads_.WhyStale(send.to, self, *read, TermAt(raft, read->index)));
   } else if (std::holds_alternative<raft::AppendRequest>(message) ||
              std::holds_alternative<raft::Heartbeat>(message)) {
     OnLeadersMessage(node, raft, send);
@@ -413,30 +421,6 @@ void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,
     Report("said_before_durable", node,
            "sends " + Describe(send) + ", but " + why);
   }
-}
-
-void ClusterChecker::OnReadAsked(const raft::Raft& raft,
-                                 const raft::Receive& receive) {
-  const auto* request = std::get_if<raft::ReadIndexRequest>(&receive.message);
-  if (request == nullptr) return;
-  reads_.OnArrived(receive.from, raft.config().self, *request, raft.commit());
-}
-
-// Clients notice a stale read index only if one of their writes falls into the
-// gap, which is rare.
-void ClusterChecker::OnReadIndex(uint32_t node, const raft::Raft& raft,
-                                 raft::NodeId to,
-                                 const raft::ReadIndexReply& reply) {
-  const Index needed = reads_.Needed(to, raft.config().self, reply);
-  std::string why;
-  if (TermAt(raft, reply.index) != reply.term) {
-    why = "that entry has another term";
-  } else if (reply.index < needed) {
-    why = Text(needed) + " was committed before the request";
-  }
-  if (why.empty()) return;
-  Report("read_index_is_current", node,
-         "sends the read index " + Text(reply.index) + ", but " + why);
 }
 
 void ClusterChecker::OnLeadersMessage(uint32_t node, const raft::Raft& raft,
@@ -568,6 +552,7 @@ void ClusterChecker::OnCommitted(const raft::Entry& entry) {
     ++configurations_;
     ++members_seen_;
   }
+  derived_.OnCommitted(entry);
   const registry::CommandReply reply = agreement_.Apply(entry);
   std::optional<registry::Command> command;
   if (entry.kind == raft::EntryKind::kCommand) {

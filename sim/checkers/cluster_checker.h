@@ -22,6 +22,7 @@
 #include "registry/node/node_io.h"
 #include "registry/state/state_machine.h"
 #include "sim/checkers/deposed_answers.h"
+#include "sim/checkers/derived_state.h"
 #include "sim/checkers/grace_end.h"
 #include "sim/checkers/kept_log_checker.h"
 #include "sim/checkers/lease_bound.h"
@@ -37,6 +38,7 @@
 #include "sim/checkers/open_watches.h"
 #include "sim/checkers/read_indexes.h"
 #include "sim/checkers/registry_checkers.h"
+#include "sim/checkers/steady_progress.h"
 #include "sim/world/scheduler.h"
 
 namespace raregistry::sim {
@@ -84,6 +86,7 @@ class ClusterChecker {
   // Its process has died.
   void OnDeath(uint32_t node) {
     nodes_[node].raft = nullptr;
+    steady_.OnDeath(node);
     lease_bound_.OnLeadsNoMore(node, now_);
   }
   // After every step of a node.
@@ -91,7 +94,13 @@ class ClusterChecker {
               const registry::Event& event, const registry::Effects& effects);
   // Its turn is over, and the next begins at `wake` by its clock, if nothing
   // arrives before.
-  void OnSleep(uint32_t node, raft::Time wake) {
+  void OnSleep(uint32_t node, raft::Time wake, bool disk_is_idle) {
+    const std::string stands = steady_.OnSleep(node, now_, disk_is_idle);
+    if (!stands.empty()) {
+      violations_->Add(
+          Violation::Kind::kLiveness, "steady_progress",
+          ToString(nodes_[node].raft->config().self) + ": " + stands);
+    }
     lease_ends_.OnSleep(node, wake, violations_);
     grace_.OnSleep(node, wake, violations_);
   }
@@ -122,6 +131,8 @@ class ClusterChecker {
   // The marks of what a log has lost up to `base`. False: not committed.
   bool StartLog(raft::EntryId base, std::vector<Mark>* log) const;
   uint64_t leaders() const { return earlier_leaders_ + elections_.leaders(); }
+  const DerivedState& derived() const { return derived_; }
+  const SteadyProgress& steady() const { return steady_; }
   uint64_t commands_repeated() const { return once_.repeated(); }
   uint64_t names_passed_on() const { return queues_.passed_on(); }
 
@@ -160,9 +171,6 @@ class ClusterChecker {
   void OnPersist(uint32_t node, bool leads, const raft::Persist& persist);
   void OnSend(uint32_t node, const registry::Node& stepped,
               const raft::Send& send);
-  void OnReadAsked(const raft::Raft& raft, const raft::Receive& receive);
-  void OnReadIndex(uint32_t node, const raft::Raft& raft, raft::NodeId to,
-                   const raft::ReadIndexReply& reply);
   void OnProposed(uint32_t node, const raft::Entry& entry);
   void OnWriteSnapshot(uint32_t node, const registry::WriteSnapshot& write);
   void OnLeadersMessage(uint32_t node, const raft::Raft& raft,
@@ -214,6 +222,8 @@ class ClusterChecker {
   OpenWatches watches_;
   VersionRise versions_;
   ExactlyOnce once_;
+  DerivedState derived_;
+  SteadyProgress steady_;
 };
 
 }  // namespace raregistry::sim

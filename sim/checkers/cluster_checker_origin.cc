@@ -25,6 +25,7 @@ void ClusterChecker::Restart(registry::StateMachine state, raft::Term term) {
   committed_.OnCommitted(0, raft::Index(1), {term, origin_}, term, 0, 0,
                          violations_);
   owners_.StartFrom(state);
+  derived_.StartFrom(state);
   agreement_.StartFrom(std::move(state));
 }
 

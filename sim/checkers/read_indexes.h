@@ -4,10 +4,14 @@
 
 #include <algorithm>
 #include <map>
+#include <string>
 #include <utility>
+#include <variant>
 
 #include "raft/base/types.h"
 #include "raft/io/message.h"
+#include "raft/raft.h"
+#include "sim/checkers/log/checker_text.h"
 
 namespace raregistry::sim {
 
@@ -19,20 +23,31 @@ class ReadIndexes {
     sent_[asker] = {request, committed};
   }
 
-  // `commit` is the receiver's own. A later leader may have committed more
-  // while the request was under way, but the reads began before that.
-  void OnArrived(raft::NodeId asker, raft::NodeId receiver,
-                 const raft::ReadIndexRequest& request, raft::Index commit) {
-    Newest& newest = arrived_[{asker, receiver}];
-    if (request.boot != newest.request.boot || request.id > newest.request.id) {
-      newest = {request, commit};
+  // The receiver's own commit index counts. A later leader may have committed
+  // more while the request was under way, but the reads began before that.
+  void OnReceived(const raft::Receive& receive, const raft::Raft& receiver) {
+    const auto* request = std::get_if<raft::ReadIndexRequest>(&receive.message);
+    if (request == nullptr) return;
+    Newest& newest = arrived_[{receive.from, receiver.config().self}];
+    if (request->boot != newest.request.boot ||
+        request->id > newest.request.id) {
+      newest = {*request, receiver.commit()};
     }
   }
 
-  raft::Index Needed(raft::NodeId asker, raft::NodeId leader,
-                     const raft::ReadIndexReply& reply) {
-    return std::max(sent_[asker].NeededBy(reply),
-                    arrived_[{asker, leader}].NeededBy(reply));
+  // Clients notice a stale read index only if one of their writes falls into
+  // the gap, which is rare. `term` is that of the leader's entry at the index.
+  std::string WhyStale(raft::NodeId asker, raft::NodeId leader,
+                       const raft::ReadIndexReply& reply, raft::Term term) {
+    if (!reply.ok) return "";
+    const raft::Index needed =
+        std::max(sent_[asker].NeededBy(reply),
+                 arrived_[{asker, leader}].NeededBy(reply));
+    if (term == reply.term && reply.index >= needed) return "";
+    return "sends the read index " + Text(reply.index) + ", but " +
+           (term != reply.term
+                ? "that entry has another term"
+                : Text(needed) + " was committed before the request");
   }
 
  private:

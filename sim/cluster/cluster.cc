@@ -428,7 +428,8 @@ void Cluster::EndTurn(uint32_t node) {
   raft::Time wake = replica.NextDeadline();
   if (running.applicant != nullptr)
     wake = std::min(wake, running.applicant->NextDeadline());
-  if (IsChecked(node)) checker_->OnSleep(copy(node), wake);
+  if (IsChecked(node))
+    checker_->OnSleep(copy(node), wake, running.queue.idle());
   running.turns.SetDeadline(wake);
 }
 

@@ -64,6 +64,7 @@ class SimDiskQueue : public registry::DiskQueue {
   void Stall(Instant until);
   void EndStall();
 
+  bool idle() const { return lanes_[0].jobs.empty() && lanes_[1].jobs.empty(); }
   // Jobs that took longer than a healthy disk would have.
   uint64_t jobs_delayed() const { return jobs_delayed_; }
 

@@ -1,11 +1,11 @@
-"""Compares the table in sim/rules/README.md with the rules that checkers report."""
+"""Compares the tables of the simulator's rules and compared fields with the code."""
 
 import pathlib
 import re
 import sys
 import unittest
 
-PAGE, *FILES = map(pathlib.Path, sys.argv[1:])
+PAGE, FIELDS, RAFT, NODE, *FILES = map(pathlib.Path, sys.argv[1:])
 SOURCES = "".join(
     file.read_text()
     for file in FILES
@@ -32,6 +32,15 @@ class RulesTest(unittest.TestCase):
     def test_every_listed_rule_exists(self):
         missing = {name for name in LISTED if f'"{name}"' not in SOURCES}
         self.assertEqual(missing - {"digest"}, set())  # part of a longer string
+
+    def test_every_field_is_compared_or_exempted(self):
+        tables = FIELDS.read_text().split("\n## ")[1:]
+        for header, table in zip([RAFT, NODE], tables, strict=True):
+            code = re.sub(r"//.*", "", header.read_text())
+            private = code[code.rindex("\n private:") :]
+            declared = re.findall(r"(?m)^  \w[\w:<>*, ]* (\w+_)(?:;| =|\{)", private)
+            cells = re.findall(r"(?m)^\| (`[^|]*)\| [^|]+\. \|$", table)
+            self.assertCountEqual(re.findall(r"\w+", " ".join(cells)), declared)
 
 
 if __name__ == "__main__":

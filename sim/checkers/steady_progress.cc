@@ -1,0 +1,285 @@
+#include "sim/checkers/steady_progress.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <optional>
+#include <set>
+#include <tuple>
+#include <utility>
+#include <variant>
+
+#include "sim/checkers/log/checker_text.h"
+#include "sim/checkers/log/electorate.h"
+
+namespace raregistry::sim {
+namespace {
+
+constexpr int64_t kElectionsOfPatience = 3;
+
+// Tracks since when something has happened regularly.
+class Regularity {
+ public:
+  void Note(Instant now, int64_t longest_gap_us) {
+    since_ = Since(now);
+    until_ = now + longest_gap_us;
+  }
+  Instant Since(Instant now) const { return now <= until_ ? since_ : now; }
+
+ private:
+  Instant since_;
+  Instant until_{-1};
+};
+
+// Returns the name of a request that does not wait by design.
+std::optional<std::string_view> NameIfPrompt(
+    const registry::RequestBody& body) {
+  if (std::holds_alternative<registry::CommandRequest>(body)) return "command";
+  if (std::holds_alternative<registry::KeepAliveRequest>(body)) {
+    return "keep-alive";
+  }
+  const auto* read = std::get_if<registry::ReadRequest>(&body);
+  if (read == nullptr ||
+      std::holds_alternative<registry::Changes>(read->operation) ||
+      std::holds_alternative<registry::DueActors>(read->operation) ||
+      std::holds_alternative<registry::Backup>(read->operation)) {
+    return std::nullopt;
+  }
+  return "read";
+}
+
+}  // namespace
+
+struct SteadyProgress::Watched {
+  struct Request {
+    std::string_view name;
+    // When the node first had all entries of its leader, with this request.
+    std::optional<Instant> ready_at = {};
+  };
+
+  const raft::Raft& raft() const { return node->raft(); }
+  int64_t heartbeat_us() const { return raft().config().heartbeat.value(); }
+  int64_t patience_us() const {
+    return kElectionsOfPatience * raft().config().election.value();
+  }
+  bool leads() const { return raft().role() == raft::Role::kLeader; }
+
+  bool Works() const {
+    return node->room() == registry::Room::kEnough &&
+           raft().stall() == raft::Stall::kNone &&
+           !raft().transfer_to().valid() && !node->states_disputed();
+  }
+
+  Instant InTouchSince(const Watched& leader, Instant now) const {
+    if (this == &leader) return works.Since(now);
+    const auto heard = leader.hears.find(raft().config().self);
+    const auto hears_leader = hears.find(leader.raft().config().self);
+    if (term != leader.term || heard == leader.hears.end() ||
+        hears_leader == hears.end()) {
+      return now;
+    }
+    return std::max({works.Since(now), heard->second.Since(now),
+                     hears_leader->second.Since(now)});
+  }
+
+  // A clock that jumps, stands or runs at a wrong rate ends the steady time.
+  void OnTick(Instant now, raft::Time clock) {
+    const int64_t error_us = (clock - clock_read).value() - (now - ticked_at);
+    if (std::abs(error_us) > (now - ticked_at) / 4 + 10) works = {};
+    clock_read = clock;
+    ticked_at = now;
+  }
+
+  void OnMessage(Instant now, const raft::Receive& receive);
+  void OnSnapshotStored(Instant now, const raft::SnapshotStored& stored);
+  std::string WhyLogStands(const Watched& leader, Instant now, Instant since);
+  std::string WhyRequestWaits(const Watched& leader, Instant now,
+                              Instant since);
+
+  const registry::Node* node = nullptr;  // nullptr while it is down
+  raft::Term term;
+  std::map<raft::NodeId, Regularity> hears;  // in `term`
+  Regularity works;
+  raft::Time clock_read;
+  Instant ticked_at;
+  Instant examined_at;
+  // When its log or its state last advanced, or it had nothing to catch up on.
+  Instant advanced_at;
+  std::pair<raft::Index, raft::Index> position;  // applied and logged
+  std::pair<raft::EntryId, uint64_t> received;   // the most bytes of a snapshot
+  raft::Index leader_logged;                     // at the last examination
+  std::map<std::pair<registry::ConnectionId, uint64_t>, Request> requests;
+  std::set<registry::ConnectionId> full_outputs;  // Clients do not read.
+};
+
+// Heartbeats also arrive regularly over a long link, on which catching up may
+// take longer than the rule allows.
+void SteadyProgress::Watched::OnMessage(Instant now,
+                                        const raft::Receive& receive) {
+  const auto is_near = [&](const raft::Peer& peer) {
+    const raft::Duration election = raft().config().election;
+    return peer.id == receive.from &&
+           raft().RoundTripTo(peer).value_or(election).value() <=
+               election.value() / 3;
+  };
+  if (raft::TermOf(receive.message) != term) return;
+  if (std::holds_alternative<raft::Heartbeat>(receive.message) ||
+      (std::holds_alternative<raft::HeartbeatReply>(receive.message) &&
+       std::ranges::any_of(raft().peers(), is_near))) {
+    hears[receive.from].Note(now, heartbeat_us() * 3 / 2);
+  }
+}
+
+// A piece that the node has had before is no progress.
+void SteadyProgress::Watched::OnSnapshotStored(
+    Instant now, const raft::SnapshotStored& stored) {
+  if (stored.no_state) {
+    // The leader pauses for this long after a snapshot could not be loaded.
+    advanced_at = now + 10 * raft().config().election.value();
+    received = {};
+  } else if (stored.next == raft::SnapshotPlace()) {
+    works = {};  // The disk has refused the piece.
+    received = {};
+  } else if (stored.snapshot != received.first ||
+             stored.next.offset > received.second) {
+    advanced_at = std::max(advanced_at, now);
+    received = {stored.snapshot, stored.next.offset};
+  }
+}
+
+std::string SteadyProgress::Watched::WhyLogStands(const Watched& leader,
+                                                  Instant now, Instant since) {
+  const raft::Index applied = node->state().applied();
+  const raft::Index goal =
+      leads() ? raft().last_index() : leader.raft().commit();
+  // A leader's log grows without any help.
+  const std::pair reached(applied, leads() ? applied : raft().last_index());
+  if (std::exchange(position, reached) != reached || applied >= goal) {
+    advanced_at = std::max(advanced_at, now);
+  }
+  if (now - std::max(since, advanced_at) < patience_us()) return "";
+  return "it has applied only " + Text(applied) + " of " + Text(goal) +
+         " entries";
+}
+
+std::string SteadyProgress::Watched::WhyRequestWaits(const Watched& leader,
+                                                     Instant now,
+                                                     Instant since) {
+  const bool current = node->state().applied() == leader.raft().last_index();
+  // A request may need the entries that the node is still catching up on.
+  const bool lags = node->state().applied() <
+                    std::exchange(leader_logged, leader.raft().last_index());
+  for (auto& [id, request] : requests) {
+    if (request.ready_at < since || lags || !full_outputs.empty()) {
+      request.ready_at.reset();
+    }
+    if (!request.ready_at.has_value()) {
+      if (current) request.ready_at = now;
+    } else if (now - *request.ready_at >= patience_us()) {
+      return "a " + std::string(request.name) + " has had no response";
+    }
+  }
+  return "";
+}
+
+SteadyProgress::SteadyProgress(uint32_t nodes) : nodes_(nodes) {}
+SteadyProgress::~SteadyProgress() = default;
+
+void SteadyProgress::OnBoot(uint32_t node, const registry::Node& booted) {
+  nodes_[node] = {.node = &booted};
+}
+
+void SteadyProgress::OnDeath(uint32_t node) { nodes_[node] = {}; }
+
+void SteadyProgress::OnStep(uint32_t node, Instant now,
+                            const registry::Event& event,
+                            const registry::Effects& effects) {
+  Watched& one = nodes_[node];
+  if (std::exchange(one.term, one.raft().term()) != one.raft().term()) {
+    one.hears.clear();
+    one.works = {};
+  }
+  if (const auto* tick = std::get_if<raft::Tick>(&event)) {
+    one.OnTick(now, tick->now);
+  } else if (const auto* receive = std::get_if<raft::Receive>(&event)) {
+    one.OnMessage(now, *receive);
+  } else if (const auto* stored = std::get_if<raft::SnapshotStored>(&event)) {
+    one.OnSnapshotStored(now, *stored);
+  } else if (const auto* read = std::get_if<raft::SnapshotRead>(&event)) {
+    if (read->failed) one.works = {};
+  } else if (const auto* got = std::get_if<registry::ClientReceived>(&event)) {
+    if (const auto name = NameIfPrompt(got->request.body)) {
+      one.requests[{got->connection, got->request.id}] = {*name};
+    }
+  } else if (const auto* closed = std::get_if<registry::ClientClosed>(&event)) {
+    one.full_outputs.erase(closed->connection);
+    std::erase_if(one.requests, [closed](const auto& request) {
+      return request.first.first == closed->connection;
+    });
+  } else if (const auto* output = std::get_if<registry::OutputFull>(&event)) {
+    one.full_outputs.erase(output->connection);
+    if (output->full) one.full_outputs.insert(output->connection);
+  }
+  for (const registry::Effect& effect : effects) {
+    if (const auto* reply = std::get_if<registry::Reply>(&effect)) {
+      one.requests.erase({reply->connection, reply->response.id});
+    }
+  }
+}
+
+const SteadyProgress::Watched* SteadyProgress::LeaderOf(
+    const Watched& node) const {
+  const auto found = std::ranges::find_if(nodes_, [&](const Watched& other) {
+    return other.node != nullptr && other.term == node.term && other.leads();
+  });
+  return found == nodes_.end() ? nullptr : &*found;
+}
+
+Instant SteadyProgress::SteadySince(const Watched& node, const Watched& leader,
+                                    Instant now) const {
+  Instant since =
+      std::max(node.InTouchSince(leader, now), leader.works.Since(now));
+  for (const Electorate voters : ElectoratesOf(leader.raft().members())) {
+    std::vector<Instant> in_touch;
+    for (size_t i = 0; i < nodes_.size(); ++i) {
+      if ((voters >> i & 1) == 0 || nodes_[i].node == nullptr) continue;
+      in_touch.push_back(nodes_[i].InTouchSince(leader, now));
+    }
+    if (in_touch.size() < MajorityOf(voters)) return now;
+    std::ranges::sort(in_touch);
+    since = std::max(since, in_touch[MajorityOf(voters) - 1]);
+  }
+  return since;
+}
+
+std::string SteadyProgress::OnSleep(uint32_t node, Instant now,
+                                    bool disk_is_idle) {
+  Watched& one = nodes_[node];
+  if (!one.Works()) {
+    one.works = {};
+  } else if (disk_is_idle) {
+    one.works.Note(now, 3 * one.heartbeat_us());
+  }
+  if (now - one.examined_at < one.heartbeat_us()) return "";
+  one.examined_at = now;
+  const Watched* leader = LeaderOf(one);
+  if (leader == nullptr) return "";
+  const Instant since = SteadySince(one, *leader, now);
+  judged_ += now - since >= one.patience_us() ? 1 : 0;
+  // A leader may have to wait until a follower has caught up.
+  for (const Watched& other : nodes_) {
+    if (!one.leads() || other.node == nullptr || &other == &one ||
+        other.raft().last_index() >= one.raft().last_index() ||
+        other.node->state().applied() >= one.raft().commit()) {
+      continue;
+    }
+    one.advanced_at = std::max(one.advanced_at, other.advanced_at);
+  }
+  std::string why = one.WhyLogStands(*leader, now, since);
+  if (why.empty()) why = one.WhyRequestWaits(*leader, now, since);
+  if (why.empty()) return "";
+  return why + " for " + std::to_string(one.patience_us() / 1000) +
+         " ms, although it reaches a leader with a healthy majority";
+}
+
+}  // namespace raregistry::sim

@@ -1,0 +1,51 @@
+// SteadyProgress demands progress while faults last elsewhere. A node is
+// *steady* while it, its leader and a majority of the voters all
+//   - exchange every heartbeat with that leader promptly, in one term;
+//   - have a disk that finishes its work and has room;
+//   - have a clock that keeps pace with true time.
+// The rule observes these conditions instead of reading the plan of faults, so
+// it needs no exception for the partitions in which Raft legally stalls.
+#ifndef RAREGISTRY_SIM_CHECKERS_STEADY_PROGRESS_H_
+#define RAREGISTRY_SIM_CHECKERS_STEADY_PROGRESS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "registry/node/node.h"
+#include "registry/node/node_io.h"
+#include "sim/world/scheduler.h"
+
+namespace raregistry::sim {
+
+class SteadyProgress {
+ public:
+  explicit SteadyProgress(uint32_t nodes);
+  ~SteadyProgress();
+
+  // `booted` must stay valid until OnDeath.
+  void OnBoot(uint32_t node, const registry::Node& booted);
+  void OnDeath(uint32_t node);
+  void OnStep(uint32_t node, Instant now, const registry::Event& event,
+              const registry::Effects& effects);
+  // Call this after each turn. Returns what has stood still for three election
+  // timeouts at a steady node, or an empty string.
+  std::string OnSleep(uint32_t node, Instant now, bool disk_is_idle);
+
+  // How often a node was examined that had been steady for that long.
+  uint64_t judged() const { return judged_; }
+
+ private:
+  struct Watched;
+
+  const Watched* LeaderOf(const Watched& node) const;
+  Instant SteadySince(const Watched& node, const Watched& leader,
+                      Instant now) const;
+
+  std::vector<Watched> nodes_;
+  uint64_t judged_ = 0;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_CHECKERS_STEADY_PROGRESS_H_
