@@ -8,6 +8,7 @@
 #include "registry/checker/linearizability/linearizability.h"
 #include "sim/aftermath.h"
 #include "sim/driver.h"
+#include "sim/elections.h"
 #include "sim/simulation_counts.h"
 #include "sim/world/durations.h"
 
@@ -37,26 +38,6 @@ bool LeadersCommit(const Scenario& scenario) {
                std::holds_alternative<Isolate>(timed.fault) ||
                std::holds_alternative<SidecarRestart>(timed.fault);
       });
-}
-
-// Before version 6, a node retries a split vote within 14 ms at any distance,
-// and doubles that limit with each campaign. Two such nodes keep colliding
-// until it reaches two round trips, where later releases start. Returns the
-// duration of those campaigns.
-int64_t OldSplitVotesUs(const Cluster& cluster, int64_t round_trip_us) {
-  uint32_t old_nodes = 0;
-  for (uint32_t node = 0; node < cluster.size(); ++node) {
-    if (!cluster.up(node)) continue;
-    const raft::Config& config = cluster.replica(node)->node().raft().config();
-    old_nodes += config.versions.understands < raft::Version(6);
-  }
-  if (old_nodes < 2) return 0;
-  const int64_t campaign_us = 2 * round_trip_us;
-  int64_t total_us = 0;
-  for (int64_t retry_us = 14'000; retry_us < campaign_us; retry_us *= 2) {
-    total_us += campaign_us + retry_us;
-  }
-  return total_us;
 }
 
 }  // namespace
@@ -479,8 +460,8 @@ void World::OnLeaderDue() {
   const bool may_go =
       injector_.restless() || SickLeaderHasLeft() || leader_clock_stood_;
   const int64_t lately_us = may_go ? 4 * scenario_.config.election_us : 0;
-  const bool led =
-      cluster_.leader().has_value() || scheduler_.now() - last_led_ < lately_us;
+  const bool led = cluster_.leader().has_value() || IsHandingOver(cluster_) ||
+                   scheduler_.now() - last_led_ < lately_us;
   if (!led && PutOff()) return;
   if (sick_is_needed_) return;
   Demand(
