@@ -68,6 +68,7 @@ TEST(SmokeTest, TwoHundredSeeds) {
   uint64_t probes = 0;
   uint64_t hurt = 0;
   uint64_t unknown = 0;
+  uint64_t with_features = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
     const SimulationResult result = Simulate(DrawScenario({.seed = seed}));
     for (const Violation& violation : result.violations) {
@@ -82,6 +83,10 @@ TEST(SmokeTest, TwoHundredSeeds) {
     }
     hurt += result.leaders_lost() > 0 || result.unsynced_bytes_lost > 0;
     unknown += result.linearizability_unknown;
+    with_features += std::ranges::any_of(result.counts, [](const auto& count) {
+      return count.second > 0 && (count.first == "snapshots_installed" ||
+                                  count.first == "members_changed");
+    });
     probes |= result.probes;
     for (const auto& [name, count] : result.faults) faults[name] += count;
     for (const auto& [name, count] : result.counts) counts[name] += count;
@@ -91,6 +96,8 @@ TEST(SmokeTest, TwoHundredSeeds) {
   }
   EXPECT_GT(counts["old_reads"], 10 * kSeeds);
   EXPECT_GT(counts["watch_changes"], 50 * kSeeds);
+  EXPECT_GT(counts["states_compared"], 10 * kSeeds);
+  EXPECT_GT(counts["steady_nodes_judged"], 100 * kSeeds);
   EXPECT_GT(counts["watch_parts"], 0u);
   EXPECT_GT(counts["watches_renewed"], 0u);
   EXPECT_GT(counts["names_passed_on"], kSeeds);
@@ -104,6 +111,7 @@ TEST(SmokeTest, TwoHundredSeeds) {
   }
   EXPECT_GE(hurt, kSeeds / 2);
   EXPECT_LE(unknown, kSeeds / 50);
+  EXPECT_GT(with_features, kSeeds / 2);
 }
 
 // Runs a few seeds of a profile. None may fail, and each of these must happen.
@@ -123,6 +131,9 @@ void RunFew(Profile profile, std::initializer_list<std::string_view> expected,
     look(result);
     for (const auto& [name, count] : result.counts) counts[name] += count;
     for (const auto& [name, count] : result.faults) counts[name] += count;
+  }
+  for (const char* judged : {"logs_compared", "states_compared"}) {
+    EXPECT_GT(counts[judged], 0u) << judged;
   }
   for (const std::string_view name : expected) {
     EXPECT_GT(counts[std::string(name)], 0u) << name << " never happened";

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "sim/scenario/coincidences.h"
 #include "sim/scenario/workloads.h"
 #include "sim/scenario/worlds.h"
 #include "sim/world/durations.h"
@@ -20,9 +21,14 @@ bool TryEdit(Scenario* scenario, const Edit& edit) {
   return true;
 }
 
-// `past` has its own world, because it changes the nodes' file operations.
 bool IsDrawnInMix(const std::string& workload) {
-  return !WorkloadKinds().at(workload).alone && workload != "past";
+  return !WorkloadKinds().at(workload).alone;
+}
+
+// `past` brings the workload `actors`, whose runs are the most expensive.
+uint32_t ChanceInMix(const std::string& workload) {
+  if (workload == "past") return 80'000;
+  return workload == "actors" ? 410'000 : 220'000;
 }
 
 void AddWorkload(const std::string& name, Draws* draws, Scenario* scenario) {
@@ -137,6 +143,13 @@ void DrawSmallBudgets(Scenario* scenario) {
   if (draws.Chance(150'000)) {
     limits.sync_spacing_us = draws.Between(2'000, 10'000);
     limits.sync_stall_us = 0;
+  }
+}
+
+void DrawReportsForTop(Scenario* scenario) {
+  Draws draws(scenario->seed, Stream::kShape, 76);
+  for (WorkloadSpec& spec : scenario->workloads) {
+    if (spec.name == "actors" && draws.Chance(250'000)) spec.Set("reports", 1);
   }
 }
 
@@ -283,12 +296,14 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
   while (scenario.workloads.empty()) {
     for (const auto& kind : WorkloadKinds()) {
       if (!IsDrawnInMix(kind.first)) continue;
-      if (!draws.Chance(kind.first == "actors" ? 450'000 : 220'000)) continue;
+      if (!draws.Chance(ChanceInMix(kind.first))) continue;
       TryEdit(&scenario,
               [&](Scenario* to) { AddWorkload(kind.first, &draws, to); });
     }
   }
   KeepDistantActorsFast(&scenario);
+  if (only.empty()) DrawReportsForTop(&scenario);
+  if (!scenario.operations.empty()) DrawCoincidences(options, &scenario);
   const bool all = options.profile == Profile::kAll ||
                    options.profile == Profile::kStorm ||
                    options.profile == Profile::kDistant;

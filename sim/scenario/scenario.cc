@@ -4,8 +4,9 @@
 #include <initializer_list>
 
 #include "raft/base/check.h"
-#include "sim/scenario/accounts.h"
+#include "sim/scenario/coincidences.h"
 #include "sim/scenario/extremes.h"
+#include "sim/scenario/features.h"
 #include "sim/scenario/releases.h"
 #include "sim/scenario/worlds.h"
 #include "sim/world/durations.h"
@@ -81,35 +82,6 @@ Bounds DrawBounds(uint64_t seed) {
   bounds.node.changes_bytes =
       std::min(bounds.node.changes_bytes, bounds.client_queue_bytes / 2);
   return bounds;
-}
-
-// Members come and go by snapshots; and a disk that rots shall find some in
-// half of its seeds.
-bool TakesSnapshots(const SeedOptions& options) {
-  if (options.standard) return false;
-  return options.profile == Profile::kMembership ||
-         ((options.profile == Profile::kDisk ||
-           options.profile == Profile::kAccounts) &&
-          Draws(options.seed, Stream::kShape, 9).Chance(500'000));
-}
-
-// Snapshots every few commands, in slices of a few bytes, which go to followers
-// one by one or together.
-void DrawSnapshotBounds(uint64_t seed, registry::Limits* limits) {
-  Draws draws(seed, Stream::kShape, 4);
-  const uint64_t every[] = {200, 1'000, 4'000, 16'000};
-  limits->snapshot_bytes = every[draws.Below(4)];
-  const uint64_t slices[] = {40, 300, 2'000, registry::kSnapshotSliceBytes};
-  limits->snapshot_slice_bytes = slices[draws.Below(4)];
-  const uint64_t messages[] = {1, 100, 500, raft::kSnapshotPieceBytesMax};
-  limits->snapshot_message_bytes = messages[draws.Below(4)];
-  const uint64_t kept[] = {1, 2'000, 20'000, registry::kCatchUpBytesMax};
-  limits->catch_up_bytes = kept[draws.Below(4)];
-  if (draws.Chance(125'000)) {
-    limits->snapshot_syncs = uint64_t{4} << draws.Below(3);
-    limits->snapshot_gap_syncs = draws.Below(5);
-    limits->snapshot_surge_bytes = limits->snapshot_bytes;
-  }
 }
 
 WorldConfig DrawConfig(const SeedOptions& options) {
@@ -240,26 +212,8 @@ Scenario DrawScenario(const SeedOptions& options) {
       options.operations_per_second.value_or(drawn) * options.seconds;
   scenario.operations = DrawOperations(options.seed, scenario.config.clients,
                                        operations, scenario.EndUs() * 85 / 100);
-  if (TakesSnapshots(options)) {
-    DrawSnapshotBounds(options.seed, &scenario.config.bounds.node);
-  }
-  const auto add = [&](const auto& more) { AddOperations(more, &scenario); };
-  if (options.profile == Profile::kAccounts) {
-    scenario.config.accounts = true;
-    add(DrawAccountChanges(options.seed, scenario.config.clients,
-                           scenario.EndUs() * 85 / 100));
-  }
-  if (options.profile == Profile::kMembership) {
-    const WorldConfig& config = scenario.config;
-    add(DrawTransfers(options.seed, config.nodes, config.clients,
-                      scenario.plan.heal_at_us));
-    // What is asked for later might be done after the heal, when it is settled
-    // who may stay faulty: to let in one who does could stop the rest.
-    const int64_t last_us = scenario.plan.heal_at_us - config.call_deadline_us;
-    add(walk == Walk::kRandom
-            ? DrawChanges(options.seed, config.nodes, config.clients, last_us)
-            : DrawLongWalk(walk, options.seed, config.clients, last_us));
-  }
+  DrawCoincidences(options, &scenario);
+  DrawFeatures(options, walk, &scenario);
   DrawMixedReleases(options, HasCrashes(options.profile), &scenario);
   DrawExtremes(kClusterWorld, options, &scenario);
   return scenario;

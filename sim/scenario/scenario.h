@@ -75,7 +75,7 @@ struct WorldConfig {
   // would wake.
   bool watches = false;
   // Clients have secrets, and an administrator changes what their accounts may
-  // do (accounts.h). The history, which knows of no rights, stays empty.
+  // do (accounts.h).
   bool accounts = false;
   // Outside the fault model: disks that say OK to a sync and do nothing. The
   // canary that the checkers must catch.
@@ -223,8 +223,7 @@ void DrawDistance(const SeedOptions& options, WorldConfig* config);
 // The registries that every client creates when its life begins.
 inline constexpr char kUniqueRegistry[] = "unique";
 inline constexpr char kDuplicateRegistry[] = "duplicate";
-// One whose names have queues, and one that comes and goes. A history holds
-// what the first release had, so it has nothing of these.
+// One whose names have queues, and one that comes and goes.
 inline constexpr char kLocks[] = "locks";
 inline constexpr char kPassing[] = "passing";
 

@@ -6,6 +6,7 @@
 
 #include "raft/base/check.h"
 #include "sim/scenario/extremes.h"
+#include "sim/scenario/features.h"
 #include "sim/scenario/mixed.h"
 #include "sim/scenario/releases.h"
 #include "sim/scenario/workloads.h"
@@ -294,6 +295,7 @@ Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
     if (auto slow = DrawSlowSite(options)) return *std::move(slow);
   }
   Scenario scenario = DrawWithWorkloads(world, options);
+  DrawFeaturesOfWorkloads(options, &scenario);
   if (world == kMixedWorld) {
     DrawMixedReleases(options, HasCrashes(options.profile), &scenario);
   }

@@ -91,6 +91,12 @@ class CommandsTest(unittest.TestCase):
         self.kept.write_text("# planted bug: gone\n" + WITHOUT_FAULTS)
         self.assertIn('no planted bug "gone"', self.run_tool(1, "evidence", BUG))
 
+    def test_the_guides_unsafe_change_loses_an_entry(self) -> None:
+        # If the draws change, find another seed with the sweep of docs/fault-suites.md.
+        flags = ["--seed=95", "--disable_rule=raft_invariants,recording"]
+        result = simulator.simulate("commit_any_term", flags)
+        self.assertIn("leader_completeness", result.stdout + result.stderr)
+
     def test_only_a_failure_that_the_bug_causes_counts(self) -> None:
         bug = simulator.load_bugs()["pre_votes_kept"]
         flags = bug.seed_flags(1)

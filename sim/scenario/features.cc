@@ -1,0 +1,119 @@
+#include "sim/scenario/features.h"
+
+#include <algorithm>
+#include <cstdint>
+
+#include "sim/scenario/accounts.h"
+#include "sim/scenario/mixed.h"
+#include "sim/scenario/workloads.h"
+#include "sim/scenario/worlds.h"
+#include "sim/world/random.h"
+
+namespace raregistry::sim {
+namespace {
+
+enum class Feature : uint8_t {
+  kSnapshots,
+  kEveryFewEntries,
+  kMembers,
+  kAccounts
+};
+
+// A test that brings its own plan, or asks for the defaults, gets no feature.
+bool HasFeature(const SeedOptions& options, Feature feature, uint32_t chance) {
+  constexpr uint64_t kFeaturesKey = 73;
+  return !options.standard && !options.plan.has_value() &&
+         Draws(options.seed, Stream::kShape, kFeaturesKey, feature)
+             .Chance(chance);
+}
+
+// A node waits for at most twice these bytes, which are one to five entries.
+void DrawSnapshotsEveryFewEntries(uint64_t seed, registry::Limits* limits) {
+  limits->snapshot_bytes = Draws(seed, Stream::kShape, 74).Between(1, 150);
+  limits->snapshot_soonest_bytes = limits->snapshot_bytes;
+}
+
+// Snapshots are taken in slices of a few bytes, which go to followers one by
+// one or together.
+void DrawSnapshotBounds(uint64_t seed, registry::Limits* limits) {
+  Draws draws(seed, Stream::kShape, 4);
+  const uint64_t every[] = {200, 1'000, 4'000, 16'000};
+  limits->snapshot_bytes = every[draws.Below(4)];
+  const uint64_t slices[] = {40, 300, 2'000, registry::kSnapshotSliceBytes};
+  limits->snapshot_slice_bytes = slices[draws.Below(4)];
+  const uint64_t messages[] = {1, 100, 500, raft::kSnapshotPieceBytesMax};
+  limits->snapshot_message_bytes = messages[draws.Below(4)];
+  const uint64_t kept[] = {1, 2'000, 20'000, registry::kCatchUpBytesMax};
+  limits->catch_up_bytes = kept[draws.Below(4)];
+  if (draws.Chance(125'000)) {
+    limits->snapshot_syncs = uint64_t{4} << draws.Below(3);
+    limits->snapshot_gap_syncs = draws.Below(5);
+    limits->snapshot_surge_bytes = limits->snapshot_bytes;
+  }
+}
+
+void DrawWalkOfMembers(Walk walk, Scenario* scenario) {
+  const WorldConfig& config = scenario->config;
+  const uint64_t seed = scenario->seed;
+  const int64_t heal_us = scenario->plan.heal_at_us;
+  AddOperations(DrawTransfers(seed, config.nodes, config.clients, heal_us),
+                scenario);
+  // The heal settles which nodes may stay faulty. A later change could give one
+  // of them a vote, and so stop the others.
+  const int64_t last_us = heal_us - config.call_deadline_us;
+  AddOperations(walk == Walk::kRandom
+                    ? DrawChanges(seed, config.nodes, config.clients, last_us)
+                    : DrawLongWalk(walk, seed, config.clients, last_us),
+                scenario);
+}
+
+}  // namespace
+
+void DrawFeatures(const SeedOptions& options, Walk walk, Scenario* scenario) {
+  WorldConfig& config = scenario->config;
+  const bool walks = options.profile == Profile::kMembership;
+  if ((walks && !options.standard) ||
+      HasFeature(options, Feature::kSnapshots, 650'000)) {
+    DrawSnapshotBounds(options.seed, &config.bounds.node);
+    if (HasFeature(options, Feature::kEveryFewEntries, 200'000)) {
+      DrawSnapshotsEveryFewEntries(options.seed, &config.bounds.node);
+      // Smaller slices would make each snapshot last for many entries.
+      config.bounds.node.snapshot_slice_bytes = registry::kSnapshotSliceBytes;
+    }
+  }
+  if (options.profile == Profile::kAccounts ||
+      HasFeature(options, Feature::kAccounts, 120'000)) {
+    config.accounts = true;
+    AddOperations(DrawAccountChanges(options.seed, config.clients,
+                                     scenario->EndUs() * 85 / 100),
+                  scenario);
+  }
+  if (walks) {
+    DrawWalkOfMembers(walk, scenario);
+  } else if (HasFeature(options, Feature::kMembers, 300'000)) {
+    config.first_voters = static_cast<uint32_t>(
+        Draws(options.seed, Stream::kShape, 5).Between(2, config.nodes));
+    DrawWalkOfMembers(Walk::kRandom, scenario);
+  }
+}
+
+void DrawFeaturesOfWorkloads(const SeedOptions& options, Scenario* scenario) {
+  // The time limits of these runs assume the usual throughput.
+  if (scenario->config.degraded_sync_us > 0 ||
+      scenario->config.distance.round_trip_us > 0) {
+    return;
+  }
+  if (HasFeature(options, Feature::kEveryFewEntries, 60'000)) {
+    DrawSnapshotsEveryFewEntries(options.seed, &scenario->config.bounds.node);
+  }
+  if (ChangesMembers(*scenario) ||
+      FindWorkload(*scenario, "rejoin") != nullptr ||
+      !HasFeature(options, Feature::kMembers, 100'000)) {
+    return;
+  }
+  Scenario changed = *scenario;
+  AddMemberChanges(&changed);
+  if (IsAllowed(changed)) *scenario = changed;
+}
+
+}  // namespace raregistry::sim
