@@ -193,7 +193,9 @@ struct DerivedState::Records {
     raft::EntryId last;
     raft::Index snapshot;
     raft::Index members_index;
+    raft::Version version;
     bool members_committed = false;
+    bool settles = false;      // Raft drops the old members at the turn's end.
     raft::Index questions_at;  // once the node has applied this index
   };
 
@@ -249,13 +251,15 @@ std::string DerivedState::OnMoved(uint32_t node, const registry::Node& moved) {
   const bool replaced =
       !raft.KnowsTermAt(last.index) || raft.TermAt(last.index) != last.term;
   const bool committed = raft.members_index() <= raft.commit();
-  if (std::exchange(seen.members_committed, committed) == committed &&
-      !replaced && seen.snapshot == raft.snapshot().index &&
+  seen.settles |= std::exchange(seen.members_committed, committed) != committed;
+  if (!seen.settles && seen.version == raft.needs() && !replaced &&
+      seen.snapshot == raft.snapshot().index &&
       seen.members_index == raft.members_index()) {
     return "";
   }
   seen.snapshot = raft.snapshot().index;
   seen.members_index = raft.members_index();
+  seen.version = raft.needs();
   if (replaced) seen.questions_at = raft::Index(0);
   ++logs_compared_;
   return WhyNotOfLog(raft, records_->PrefixOf(raft),
@@ -264,6 +268,11 @@ std::string DerivedState::OnMoved(uint32_t node, const registry::Node& moved) {
 
 std::string DerivedState::OnTurnEnd(uint32_t node,
                                     const registry::Node& stepped) {
+  if (records_->nodes[node].settles) {
+    std::string why = OnMoved(node, stepped);
+    records_->nodes[node].settles = false;
+    if (!why.empty()) return why;
+  }
   const Rebuilt& rebuilt = records_->rebuilt;
   const raft::Index applied = stepped.state().applied();
   raft::Index& due = records_->nodes[node].questions_at;

@@ -49,8 +49,8 @@ class DerivedStateTest : public testing::Test {
 TEST_F(DerivedStateTest, AcceptsANodeThatLoadedTheCommittedState) {
   const registry::Node node = NodeAfter(committed_, /*has_lease=*/true);
   EXPECT_EQ(derived_.OnBoot(0, node), "");
-  EXPECT_EQ(derived_.OnTurnEnd(0, node), "");
   EXPECT_EQ(derived_.logs_compared(), 1U);
+  EXPECT_EQ(derived_.OnTurnEnd(0, node), "");
   EXPECT_EQ(derived_.states_compared(), 1U);
 }
 

@@ -105,6 +105,7 @@ struct SteadyProgress::Watched {
   Instant examined_at;
   // When its log or its state last advanced, or it had nothing to catch up on.
   Instant advanced_at;
+  Instant fetched_at;  // when its log last grew while it lagged behind
   std::pair<raft::Index, raft::Index> position;  // applied and logged
   std::pair<raft::EntryId, uint64_t> received;   // the most bytes of a snapshot
   raft::Index leader_logged;                     // at the last examination
@@ -120,7 +121,7 @@ void SteadyProgress::Watched::OnMessage(Instant now,
     const raft::Duration election = raft().config().election;
     return peer.id == receive.from &&
            raft().RoundTripTo(peer).value_or(election).value() <=
-               election.value() / 3;
+               election.value() * 2 / 5;
   };
   if (raft::TermOf(receive.message) != term) return;
   if (std::holds_alternative<raft::Heartbeat>(receive.message) ||
@@ -154,6 +155,9 @@ std::string SteadyProgress::Watched::WhyLogStands(const Watched& leader,
       leads() ? raft().last_index() : leader.raft().commit();
   // A leader's log grows without any help.
   const std::pair reached(applied, leads() ? applied : raft().last_index());
+  if (reached.second != position.second && reached.second < leader_logged) {
+    fetched_at = now;
+  }
   if (std::exchange(position, reached) != reached || applied >= goal) {
     advanced_at = std::max(advanced_at, now);
   }
@@ -197,6 +201,7 @@ void SteadyProgress::OnStep(uint32_t node, Instant now,
   Watched& one = nodes_[node];
   if (std::exchange(one.term, one.raft().term()) != one.raft().term()) {
     one.hears.clear();
+    one.received = {};
     one.works = {};
   }
   if (const auto* tick = std::get_if<raft::Tick>(&event)) {
@@ -268,12 +273,12 @@ std::string SteadyProgress::OnSleep(uint32_t node, Instant now,
   judged_ += now - since >= one.patience_us() ? 1 : 0;
   // A leader may have to wait until a follower has caught up.
   for (const Watched& other : nodes_) {
-    if (!one.leads() || other.node == nullptr || &other == &one ||
-        other.raft().last_index() >= one.raft().last_index() ||
-        other.node->state().applied() >= one.raft().commit()) {
-      continue;
-    }
-    one.advanced_at = std::max(one.advanced_at, other.advanced_at);
+    if (!one.leads() || other.node == nullptr || &other == &one) continue;
+    const bool lacks_committed =
+        other.raft().last_index() < one.raft().commit();
+    one.advanced_at =
+        std::max(one.advanced_at,
+                 lacks_committed ? other.advanced_at : other.fetched_at);
   }
   std::string why = one.WhyLogStands(*leader, now, since);
   if (why.empty()) why = one.WhyRequestWaits(*leader, now, since);
