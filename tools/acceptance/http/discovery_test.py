@@ -107,6 +107,7 @@ class DiscoveryTest(HttpCase):
             self.cluster.start(node)
         self.ok("DELETE", f"sessions/{self.session}")
         until(lambda: file.read_text() == empty)
+        until(lambda: runs.read_text().endswith(empty))
         watch.terminate()
         self.assertEqual(watch.wait(), -15)
 
