@@ -79,17 +79,18 @@ void Cluster::SetDiskSlowness(uint32_t node, int64_t percent) {
 void Cluster::SetClockRate(uint32_t node, int64_t rate_ppm) {
   ++effects_.clocks_changed;
   at(node).turns.clock().SetRate(scheduler_->now(), rate_ppm);
-  if (up(node)) at(node).turns.Request();  // its deadline is elsewhere now
+  // Its deadline has moved. An outsider is not `up`, but it has timers too.
+  if (at(node).replica != nullptr) at(node).turns.Request();
 }
 
 void Cluster::JumpClock(uint32_t node, int64_t ahead_us) {
   at(node).turns.clock().Jump(scheduler_->now(), ahead_us);
-  if (up(node)) at(node).turns.Request();
+  if (at(node).replica != nullptr) at(node).turns.Request();
 }
 
 void Cluster::SetClockGrain(uint32_t node, int64_t grain_us) {
   at(node).turns.clock().SetGrain(scheduler_->now(), grain_us);
-  if (up(node)) at(node).turns.Request();
+  if (at(node).replica != nullptr) at(node).turns.Request();
 }
 
 void Cluster::SetTimerLateness(uint32_t node, int64_t percent) {
