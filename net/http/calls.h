@@ -50,6 +50,9 @@ class HttpCalls {
   using Verdict = std::function<void(const registry::MessageDone&)>;
   void Authorize(const HttpCall& call, Verdict then);
 
+  // The node now belongs to another cluster, with other session IDs.
+  void ForgetCluster() { sessions_ = {}; }
+
   // The node is stopping. The calls that have begun continue.
   void RefuseNewCalls() { stopping_ = true; }
   bool stopping() const { return stopping_; }

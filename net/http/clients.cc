@@ -151,9 +151,7 @@ bool HttpClients::Evict(bool adds_unverified) {
   std::vector<ClientUse> uses;
   for (auto it = entries_.begin(); it != entries_.end(); ++it) {
     Entry& entry = it->second;
-    const bool busy =
-        entry.client->unfinished() > 0 ||
-        (entry.caller != nullptr && entry.caller->unfinished() > 0);
+    const bool busy = entry.busy();
     if (busy) entry.last_used = now;
     entries.push_back(it);
     uses.push_back({.verified = IsVerified(entry.sha256),
@@ -229,6 +227,19 @@ void HttpClients::StartWaitingCalls() {
   }
 }
 
+void HttpClients::CloseAll() {
+  for (Waiting& call : std::exchange(waiting_, {})) {
+    Refuse(std::move(call.done), kNotConnectedYet);
+  }
+  for (auto& [secret, entry] : std::exchange(entries_, {})) {
+    entry.client->link().SetObserver(nullptr);
+    pacer_.OnClientClosed(entry.number);
+    entry.client->Close();
+    if (entry.caller != nullptr) entry.caller->Close(raft::Duration());
+    closing_.push_back(std::move(entry));
+  }
+}
+
 void HttpClients::Sweep() {
   if (!waiting_.empty() && MayDial()) StartWaitingCalls();
   for (Message& message : std::exchange(messages_, {})) {
@@ -237,6 +248,8 @@ void HttpClients::Sweep() {
   for (auto& [id, begun] : std::exchange(subscriptions_, {})) {
     SubscribeNow(begun.first, std::move(begun.second));
   }
+  if (std::exchange(cluster_changed_, false)) CloseAll();
+  std::erase_if(closing_, [](const Entry& entry) { return !entry.busy(); });
   if (Now() >= evict_at_) Evict(/*adds_unverified=*/false);
 }
 

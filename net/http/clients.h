@@ -53,6 +53,10 @@ class HttpClients {
   void Subscribe(std::string secret, registry::Subscribe subscribe);
   void Unsubscribe(const std::string& secret, registry::SubscriptionId id);
 
+  // The next Sweep closes all clients, so that their unfinished calls fail
+  // instead of reaching another cluster.
+  void ForgetCluster() { cluster_changed_ = true; }
+
   // `gate` is for members. The certificates in `directory` are for servers.
   void SetTls(std::shared_ptr<Gate> gate, const std::string& directory);
 
@@ -73,6 +77,11 @@ class HttpClients {
     bool has_session = false;
     std::array<bool, kLinksOfClient> link_used = {};  // by LinkFor
     raft::Time last_used;
+
+    bool busy() const {
+      return client->unfinished() > 0 ||
+             (caller != nullptr && caller->unfinished() > 0);
+    }
   };
   struct Waiting {
     std::string secret;
@@ -91,6 +100,7 @@ class HttpClients {
   void Ask(Entry* entry, Waiting call);
   bool MayDial() const;
   void StartWaitingCalls();
+  void CloseAll();
   void Refuse(AsyncClient::Done done, std::string_view why);
   // Returns null if there is no room.
   Caller* CallerOf(const std::string& secret);
@@ -114,6 +124,8 @@ class HttpClients {
       subscriptions_;
   Caller::Each each_;
   raft::Time evict_at_;
+  bool cluster_changed_ = false;
+  std::vector<Entry> closing_;  // until their calls have failed
 };
 
 }  // namespace raregistry::net

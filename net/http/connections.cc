@@ -203,7 +203,7 @@ void HttpConnections::Serve(Connection* connection,
 // ---------------------------------------------------------------- writing
 
 ResponseSender HttpConnections::Sender() const {
-  return {.node = node_, .date = std::time(nullptr)};
+  return {.node = node_, .date = std::time(nullptr), .ids = *ids_};
 }
 
 void HttpConnections::Respond(RequestId id, const HttpResponse& response) {

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "net/http/cluster_ids.h"
 #include "net/http/connection_slots.h"
 #include "net/http/encode.h"
 #include "net/http/request.h"
@@ -42,12 +43,13 @@ class HttpConnections {
     virtual void OnReaderCaughtUp(RequestId id) = 0;
   };
 
-  // `transport` has TcpOptions::half_close. It and `handler` outlive this.
+  // `transport` has TcpOptions::half_close. The pointers outlive this.
   HttpConnections(TcpTransport* transport, Handler* handler, std::string node,
-                  size_t connections_max)
+                  const FrontIds* ids, size_t connections_max)
       : transport_(transport),
         handler_(handler),
         node_(std::move(node)),
+        ids_(ids),
         places_(connections_max) {}
 
   // Called by the transport; see TurnHandler.
@@ -125,6 +127,7 @@ class HttpConnections {
   TcpTransport* const transport_;
   Handler* const handler_;
   const std::string node_;
+  const FrontIds* const ids_;
   ConnectionSlots places_;
   std::map<registry::ConnectionId, Connection> connections_;
   std::map<RequestId, registry::ConnectionId> unfinished_;

@@ -30,6 +30,7 @@ class DispatcherHost : private registry::RequestEntropy {
 
   // See RequestDispatcher.
   void SetClusterVersion(raft::Version version);
+  void ForgetCluster() { dispatcher_.ForgetCluster(); }
   void OnRequest(registry::HttpRequestId id,
                  const registry::HttpRequest& request,
                  const registry::HttpTarget& target);

@@ -76,6 +76,11 @@ std::string CommonHead(const registry::HttpResponse& response,
       "\r\nDate: ", HttpDate(sender.date), "\r\nContent-Type: ", response.type,
       "\r\nCache-Control: no-store\r\nRaregistry-Node: ",
       std::string(sender.node), "\r\n");
+  const registry::ClusterIds& ids = sender.ids.StatedWith(response.status);
+  absl::StrAppend(&head, kClusterIdHeader, ": ",
+                  absl::Hex(ids.cluster.value(), absl::kZeroPad16), "\r\n",
+                  kFoundingIdHeader, ": ",
+                  absl::Hex(ids.founding.value(), absl::kZeroPad16), "\r\n");
   for (const auto& [name, value] : response.headers) {
     absl::StrAppend(&head, name, ": ", value, "\r\n");
   }

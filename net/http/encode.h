@@ -6,14 +6,16 @@
 #include <string>
 #include <string_view>
 
+#include "net/http/cluster_ids.h"
 #include "registry/http_api/response.h"
 
 namespace raregistry::net {
 
-// The node and the time that the header of every response states.
+// The node, the time and the IDs that the header of every response states.
 struct ResponseSender {
   std::string_view node;
   std::time_t date = 0;
+  FrontIds ids = {};
 };
 
 // A complete response. `head`: the request was a HEAD request.

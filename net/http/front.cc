@@ -3,9 +3,11 @@
 #include <pthread.h>
 
 #include <algorithm>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <thread>
 #include <utility>
 #include <variant>
@@ -15,6 +17,7 @@
 #include "net/http/admission.h"
 #include "net/http/calls.h"
 #include "net/http/clients.h"
+#include "net/http/cluster_ids.h"
 #include "net/http/connections.h"
 #include "net/http/dispatcher_host.h"
 #include "net/http/header_checks.h"
@@ -36,6 +39,8 @@ using registry::HttpTarget;
 // Connections beyond the limit, for health checks: a node that refuses one is
 // restarted.
 constexpr size_t kPlacesForHealth = 64;
+// The client needs the rest of its time for another node.
+constexpr raft::Duration kConfirmClusterTimeout = raft::Millis(1'000);
 
 TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
   return {.accepted_clients_max = options.connections_max + kPlacesForHealth,
@@ -46,9 +51,11 @@ TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
           .gates = {.clients = options.access.gate}};
 }
 
-registry::ClientOptions ClientOptionsOf(const HttpFrontOptions& options) {
+registry::ClientOptions ClientOptionsOf(const HttpFrontOptions& options,
+                                        FrontIds* ids) {
   registry::ClientOptions client;
   client.endpoints = options.endpoints;
+  client.bound_to = &ids->relayed;
   client.open_session = false;
   client.read_identities = true;
   client.is_operator = true;  // The HTTP port has a limit of its own.
@@ -59,6 +66,28 @@ registry::ClientOptions ClientOptionsOf(const HttpFrontOptions& options) {
   return client;
 }
 
+bool IsCall(const HttpTarget& target) {
+  const std::vector<std::string>& path = target.path;
+  return path.size() > 1 && path[0] == "v1" && path[1] == "calls";
+}
+
+HttpResponse OtherClusterRefusal() {
+  return registry::Refusal(
+      412,
+      "this node belongs to another cluster than Raregistry-Cluster and "
+      "Raregistry-Founding name; check the address, and whether the cluster "
+      "was recreated");
+}
+
+HttpResponse UnconfirmedClusterRefusal(const HttpTarget& target) {
+  // After this prefix, clients repeat even a call on another node.
+  std::string detail(IsCall(target) ? registry::kNotRelayed : "");
+  detail +=
+      "this node is starting or empty, and has not reached the expected "
+      "cluster";
+  return registry::ErrorResponse(registry::Error::kUnavailable, detail);
+}
+
 }  // namespace
 
 // Owns the thread and the parts, and passes each request to the part that
@@ -67,21 +96,24 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
  public:
   explicit Impl(const HttpFrontOptions& options)
       : options_(options),
+        ids_{{options.cluster}, {options.cluster}},
         transport_(&loop_, TcpOptionsOf(options)),
         admission_(
-            &loop_, ClientOptionsOf(options), options.access.to_members,
+            &loop_, ClientOptionsOf(options, &ids_), options.access.to_members,
             [this](const PendingRequest& request, SecretStatus secret) {
               Serve(request.id, request.received, request.target, request.who,
                     secret);
-              if (request.half_closed) dispatcher_.OnHalfClose(request.id);
+              if (request.half_closed) OnHalfClose(request.id);
             },
             [this] { transport_.Wake(); }),
-        clients_(&loop_, ClientOptionsOf(options), options.access.to_members,
-                 options.access.folder, &admission_.checks()),
+        clients_(&loop_, ClientOptionsOf(options, &ids_),
+                 options.access.to_members, options.access.folder,
+                 &admission_.checks()),
         calls_(&clients_),
         self_(options.data_dir, options.release, options.syncs, Now()),
         survey_(&loop_, &self_, options.access.to_members),
-        connections_(&transport_, this, options.node, options.connections_max),
+        connections_(&transport_, this, options.node, &ids_,
+                     options.connections_max),
         dispatcher_(&connections_, &clients_, &self_,
                     [this] { transport_.Wake(); }),
         subscriptions_(&connections_, &clients_, &calls_, &self_,
@@ -124,6 +156,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
       figures.denials.wrong_secret += wrong_secrets_;
       admission_.SetAccounts(figures.accounts, figures.status.applied);
       calls_.SetAccounts(figures.accounts);
+      SetIds({figures.status.cluster, figures.founding});
       dispatcher_.SetClusterVersion(figures.status.version);
       self_.Hear(std::move(figures), Now());
     });
@@ -225,6 +258,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     if (const auto refusal = RefuseUnauthenticated(options_.access, who)) {
       return connections_.Respond(id, *refusal);
     }
+    if (!received.expected.Matches(ids_.node)) {
+      return connections_.Respond(id, OtherClusterRefusal());
+    }
     if (const auto page = ServeStatusPage(request, *target)) {
       return connections_.Respond(id, *page);
     }
@@ -235,16 +271,60 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   }
   void OnHalfClose(HttpRequestId id) override {
     admission_.OnHalfClose(id);
+    const auto unconfirmed = unconfirmed_.find(id);
+    if (unconfirmed != unconfirmed_.end()) {
+      unconfirmed->second.half_closed = true;
+    }
     dispatcher_.OnHalfClose(id);
   }
   void OnConnectionLost(HttpRequestId id) override {
     admission_.OnConnectionLost(id);
+    unconfirmed_.erase(id);
     dispatcher_.OnConnectionLost(id);
     subscriptions_.OnConnectionLost(id);
   }
   void OnReaderCaughtUp(HttpRequestId id) override {
     dispatcher_.OnReaderCaughtUp(id);
     subscriptions_.OnReaderCaughtUp(id);
+  }
+
+  void SetIds(const registry::ClusterIds& ids) {
+    ids_.node = ids;
+    if (ids_.relayed.Adopt(ids)) return;
+    // The node was empty, and has joined another cluster than the front used.
+    // Sessions and revisions of that cluster mean something else here.
+    connections_.AbortRequests([](const OtherSide&) { return true; });
+    ids_.relayed = ids;
+    clients_.ForgetCluster();
+    calls_.ForgetCluster();
+    dispatcher_.ForgetCluster();
+    transport_.Wake();
+  }
+
+  // A node without a founding ID matches any request, but the cluster to which
+  // it relays may not. A harmless read reveals that cluster's IDs.
+  void ConfirmCluster(PendingRequest request, SecretStatus secret) {
+    const HttpRequestId id = request.id;
+    const auto on_read = [this, id, secret](const registry::CallResult& read) {
+      const auto waiting = unconfirmed_.extract(id);
+      if (waiting.empty()) return;
+      const PendingRequest& next = waiting.mapped();
+      const registry::ClusterIds& expected = next.received.expected;
+      // A cluster that release 1.0 created has no founding ID.
+      const bool served = std::holds_alternative<registry::ReadReply>(read);
+      if (ids_.Confirm(expected) ||
+          (served && expected.Matches(ids_.relayed))) {
+        Relay(id, next.received.request, next.target, secret);
+        if (next.half_closed) OnHalfClose(id);
+      } else {
+        connections_.Respond(id, UnconfirmedClusterRefusal(next.target));
+      }
+      transport_.Wake();
+    };
+    clients_.Start(request.received.request.secret, /*in_session=*/false,
+                   registry::ReadOperation(registry::ListRegistries{}), on_read,
+                   kConfirmClusterTimeout);
+    unconfirmed_.emplace(id, std::move(request));
   }
 
   // Whether an outdated copy of the accounts could cause a wrong refusal.
@@ -265,13 +345,19 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     }
     if (secret == SecretStatus::kWrong) return RefuseSecret(id, target);
     const std::vector<std::string>& path = target.path;
-    if (path.size() > 1 && path[0] == "v1" && path[1] == "calls") {
-      return CallServer(id, request, target, secret);
-    }
     if (path.size() == 2 && path[0] == "v1" &&
         (path[1] == "cluster" || path[1] == "top")) {
       return SurveyMembers(id, request, path[1] == "top");
     }
+    if (!ids_.Confirm(received.expected)) {
+      return ConfirmCluster({id, received, target, who}, secret);
+    }
+    Relay(id, request, target, secret);
+  }
+
+  void Relay(HttpRequestId id, const HttpRequest& request,
+             const HttpTarget& target, SecretStatus secret) {
+    if (IsCall(target)) return CallServer(id, request, target, secret);
     dispatcher_.OnRequest(id, request, target);
   }
 
@@ -331,6 +417,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   }
 
   HttpFrontOptions options_;
+  FrontIds ids_;
   EventLoop loop_;
   TcpTransport transport_;
   Admission admission_;
@@ -342,6 +429,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   DispatcherHost dispatcher_;
   HttpSubscriptions subscriptions_;
   std::string address_;
+  std::map<HttpRequestId, PendingRequest> unconfirmed_;  // see ConfirmCluster
   uint64_t turned_away_ = 0;  // because all places were taken
   uint64_t wrong_secrets_ = 0;
   std::mutex load_mutex_;

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "net/http/duration_histogram.h"
 #include "net/http/node_health.h"
+#include "raft/base/types.h"
 #include "registry/top/http_load.h"
 
 namespace raregistry::net {
@@ -43,6 +44,7 @@ struct HttpFrontOptions {
   HttpAccessPolicy access = {};
   size_t connections_max = 10'000;
   size_t descriptor_max = SIZE_MAX;  // see TcpOptions
+  raft::ClusterId cluster = {};      // 0: unknown until the first Tell
 };
 
 class HttpFront {

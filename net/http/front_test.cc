@@ -4,8 +4,10 @@
 
 #include <array>
 #include <asio.hpp>
+#include <cstdint>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "gmock/gmock.h"
@@ -86,6 +88,75 @@ TEST(HttpFrontTest, AStreamBeginsAndEndsWhileNoMemberAnswers) {
   browser.Ask("/v1/changes/s?output=stream");
   EXPECT_THAT(browser.Hear(), HasSubstr("200 OK"));
   EXPECT_EQ(browser.Hear(), "");
+}
+
+// A node of cluster 0xc1, which reaches no member.
+class ExpectedClusterTest : public testing::Test {
+ protected:
+  void SetUp() override {
+    auto started = HttpFront::Start({.listen = "127.0.0.1:0",
+                                     .data_dir = "/",
+                                     .endpoints = {"127.0.0.1:1"},
+                                     .syncs = &syncs_,
+                                     .cluster = raft::ClusterId(0xc1)});
+    ASSERT_TRUE(started.ok());
+    front_ = *std::move(started);
+  }
+  // Returns when the front has the report.
+  void Report(uint64_t founding) {
+    NodeMetrics figures;
+    figures.status.cluster = raft::ClusterId(0xc1);
+    figures.founding = raft::FoundingId(founding);
+    front_->Tell(std::move(figures));
+    Get("", "/livez");
+  }
+  std::string Get(const std::string& headers,
+                  const std::string& path = "/v1/status") {
+    Visitor visitor(front_->address());
+    visitor.Ask(path, headers);
+    return visitor.Hear();
+  }
+
+  const DurationHistogram syncs_{};
+  std::unique_ptr<HttpFront> front_;
+};
+
+TEST_F(ExpectedClusterTest, OnlyMatchingIdsAreServed) {
+  Report(0xf1);
+  const std::string response = Get("");
+  EXPECT_THAT(response, HasSubstr("Raregistry-Cluster: 00000000000000c1\r\n"));
+  EXPECT_THAT(response, HasSubstr("Raregistry-Founding: 00000000000000f1\r\n"));
+  EXPECT_THAT(Get("Raregistry-Cluster: C1\r\nRaregistry-Founding: f1\r\n"),
+              HasSubstr("200 OK"));
+  EXPECT_THAT(Get("Raregistry-Founding: 0\r\n"), HasSubstr("200 OK"));
+  EXPECT_THAT(Get("Raregistry-Cluster: c2\r\n"), HasSubstr("412 Pre"));
+  EXPECT_THAT(Get("Raregistry-Founding: f2\r\n"), HasSubstr("412 Pre"));
+  EXPECT_THAT(Get("Raregistry-Founding: f1x\r\n"), HasSubstr("400 Bad"));
+  EXPECT_THAT(Get("Raregistry-Cluster: c2\r\n", "/livez"), HasSubstr("200 OK"));
+}
+
+TEST_F(ExpectedClusterTest, AStartingOrEmptyNodeMatchesAnyFoundingId) {
+  EXPECT_THAT(Get("Raregistry-Cluster: c2\r\n"), HasSubstr("412 Pre"));
+  EXPECT_THAT(Get("Raregistry-Founding: f1\r\n", "/v1/openapi.json"),
+              HasSubstr("200 OK"));
+  Report(0);
+  const std::string response = Get("Raregistry-Founding: f1\r\n");
+  EXPECT_THAT(response, HasSubstr("200 OK"));
+  EXPECT_THAT(response, HasSubstr("Raregistry-Founding: 0000000000000000\r\n"));
+  EXPECT_THAT(Get("Raregistry-Founding: f1\r\n", "/v1/registries"),
+              HasSubstr("has not reached the expected cluster"));
+}
+
+TEST_F(ExpectedClusterTest, ANewFoundingIdEndsAWaitingRequest) {
+  Report(0xf1);
+  Visitor waiter(front_->address());
+  // The front reads both requests at once, and responds to the first.
+  waiter.Ask("/livez",
+             "\r\nGET /v1/registries HTTP/1.1\r\nHost: localhost\r\n"
+             "Raregistry-Founding: f1\r\n");
+  EXPECT_THAT(waiter.Hear(), HasSubstr("200 OK"));
+  Report(0xf2);
+  EXPECT_EQ(waiter.Hear(), "");
 }
 
 TEST(PlacesTest, TheAddressWithMostConnectionsMakesRoom) {

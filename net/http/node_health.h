@@ -18,6 +18,7 @@
 #include "net/http/duration_histogram.h"
 #include "net/runtime/tcp_transport.h"
 #include "net/tls/tls_gate.h"
+#include "raft/base/disk.h"
 #include "raft/base/types.h"
 #include "registry/http_api/response.h"
 #include "registry/protocol/protocol.h"
@@ -36,6 +37,7 @@ struct Denials {
 
 struct NodeMetrics {
   registry::StatusReply status;
+  raft::FoundingId founding = {};  // as in the node's hello
   // Peers that do not respond, even if their connections are open.
   std::vector<raft::NodeId> silent_peers = {};
   // Only a leader measures these.

@@ -1,7 +1,10 @@
 #include "net/http/request.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cstdint>
 #include <optional>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -141,6 +144,30 @@ std::string SecretIn(std::string_view authorization) {
   return decoded.substr(decoded.find(':') + 1);
 }
 
+// Returns 0 if the header is absent, and nullopt if it is malformed.
+std::optional<uint64_t> IdField(const BeastRequest& message, const char* name) {
+  const std::string text = ListField(message, name).value_or("0");
+  const char* const end = text.data() + text.size();
+  uint64_t id = 0;
+  const auto parsed = std::from_chars(text.data(), end, id, 16);
+  if (parsed.ec != std::errc() || parsed.ptr != end) return std::nullopt;
+  return id;
+}
+
+std::optional<HttpResponse> ReadExpectedIds(const BeastRequest& message,
+                                            registry::ClusterIds* expected) {
+  const std::optional<uint64_t> cluster = IdField(message, kClusterIdHeader);
+  const std::optional<uint64_t> founding = IdField(message, kFoundingIdHeader);
+  if (!cluster.has_value() || !founding.has_value()) {
+    return Refusal(400,
+                   "Raregistry-Cluster and Raregistry-Founding must each be "
+                   "one hexadecimal ID; copy the IDs from a response");
+  }
+  *expected = {.cluster = raft::ClusterId(*cluster),
+               .founding = raft::FoundingId(*founding)};
+  return std::nullopt;
+}
+
 // Runs before the body is parsed, because Beast adds the trailer fields of a
 // chunked body to the header.
 std::optional<HttpResponse> ReadHeader(const BeastParser& parser,
@@ -163,7 +190,7 @@ std::optional<HttpResponse> ReadHeader(const BeastParser& parser,
   received->has_content_range = message.count(http::field::content_range) > 0;
   received->if_match = ListField(message, "If-Match");
   received->if_none_match = ListField(message, "If-None-Match");
-  return std::nullopt;
+  return ReadExpectedIds(message, &received->expected);
 }
 
 // An HTTP/1.0 client does not understand 100 (RFC 9110, section 10.1.1).

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "registry/client/cluster_ids.h"
 #include "registry/http_api/request.h"
 #include "registry/http_api/response.h"
 
@@ -28,6 +29,7 @@ struct ReceivedRequest {
   bool has_content_range = false;
   std::optional<std::string> if_match;
   std::optional<std::string> if_none_match;
+  registry::ClusterIds expected;
 };
 
 // Parses the requests of one connection, in order.

@@ -27,6 +27,7 @@
 #include "net/server/server_gates.h"
 #include "net/server/trace_file.h"
 #include "net/server/wall_clock.h"
+#include "raft/founding/enrollment.h"
 #include "registry/replica/replica.h"
 #include "registry/top/node_meter.h"
 
@@ -151,7 +152,8 @@ class ServedReplica : public TurnHandler {
     const bool has_news =
         front_ != nullptr &&
         (leader() != told_leader_ || version() != told_version_ ||
-         AccountsMoved() || health_->Behind() != told_behind_);
+         AccountsMoved() || health_->Behind() != told_behind_ ||
+         founding() != told_founding_);
     if (front_ != nullptr && FrontNeedsAccounts()) {
       tell_at_ = std::min(tell_at_, told_at_ + kTellAtMostEvery);
     }
@@ -210,6 +212,12 @@ class ServedReplica : public TurnHandler {
   }
   raft::NodeId leader() const { return replica_->node().raft().leader(); }
   raft::Version version() const { return replica_->node().state().version(); }
+  // The cluster that an unenrolled node has seen may have been recovered since.
+  raft::FoundingId founding() const {
+    return raft::IsUnenrolled(replica_->node().raft().config().self)
+               ? raft::FoundingId()
+               : replica_->founding_id();
+  }
   // The front checks secrets against its copy of the accounts.
   bool FrontNeedsAccounts() const {
     const registry::StateMachine& state = replica_->node().state();
@@ -229,11 +237,13 @@ class ServedReplica : public TurnHandler {
     told_applied_ = replica_->node().state().applied();
     told_leader_ = leader();
     told_version_ = version();
+    told_founding_ = founding();
     told_behind_ = health_->Behind();
     const registry::StateMachine& state = replica_->node().state();
     const registry::NodeLoad load = replica_->node().load();
     NodeMetrics figures{
         .status = replica_->Status(),
+        .founding = told_founding_,
         .silent_peers = health_->CheckSilentPeers(turn_begun_),
         .registries = state.registry_count(),
         .waiting = state.queued_count(),
@@ -316,6 +326,7 @@ class ServedReplica : public TurnHandler {
   registry::Revision told_applied_;
   raft::NodeId told_leader_;
   raft::Version told_version_;
+  raft::FoundingId told_founding_;
   registry::Revision told_accounts_;
   std::optional<raft::Index> told_pending_at_;
   bool told_behind_ = false;

@@ -194,6 +194,7 @@ absl::Status Server::Impl::OpenFront() {
                         .data_dir = options.replica.data_dir,
                         .hosts = HttpHosts(options),
                         .syncs = &syncs};
+  http.cluster = options.replica.cluster;
   http.access = gates->http_door();
   http.connections_max = limit.http;
   http.descriptor_max = limit.http_descriptor_max;

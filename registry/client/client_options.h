@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "raft/base/types.h"
+#include "registry/client/cluster_ids.h"
 #include "registry/protocol/identity.h"
 
 namespace raregistry::registry {
@@ -80,6 +81,10 @@ struct ClientOptions {
   bool is_operator = false;
   // How `registryctl top` names this client. Empty: by its address.
   std::string name = {};
+  // If set, MemberConnections uses only members that match these IDs, and fills
+  // in the unknown IDs. The clients of one thread may share the IDs, which
+  // outlive them. The state machine never reads them.
+  ClusterIds* bound_to = nullptr;
 
   bool operator==(const ClientOptions&) const = default;
 };

@@ -24,6 +24,7 @@ struct MemberConnections::Connection {
   WrongAddress wrong = WrongAddress::kNone;
   std::string limit;    // see LinkClosed
   std::string address;  // of the member, as it says
+  ClusterIds ids;       // of its hello
   raft::FrameDecoder decoder{raft::kHelloFrameBytesMax};
   std::string out;  // frames of this turn
   size_t last_batch_bytes = 0;
@@ -34,6 +35,7 @@ MemberConnections::MemberConnections(const ClientOptions& options,
     : boot_(options.seed),
       is_operator_(options.is_operator),
       name_(TruncatedAtCharacter(options.name, kIdentityFieldBytesMax)),
+      bound_to_(options.bound_to),
       transport_(transport),
       happened_(std::move(happened)) {}
 
@@ -133,6 +135,7 @@ bool MemberConnections::OnFrame(Connection* connection,
            OnHello(connection, frame.payload);
   }
   if (frame.type != raft::FrameType::kClientResponse) return false;
+  if (!MayUse(connection)) return false;  // The owner has changed the IDs.
   ClientEvent event(std::in_place_type<ResponseReceived>,
                     DefaultInPlace<ResponseReceived>());
   auto& received = std::get<ResponseReceived>(event);
@@ -152,6 +155,8 @@ bool MemberConnections::OnHello(Connection* connection,
     connection->wrong = WrongAddress::kForMembers;
     return false;
   }
+  connection->ids = {hello.cluster, hello.introduction.cluster};
+  if (!MayUse(connection)) return false;
   if (cluster_ == raft::ClusterId()) cluster_ = hello.cluster;
   if (hello.cluster != cluster_) {
     connection->wrong = WrongAddress::kOtherCluster;
@@ -170,6 +175,12 @@ bool MemberConnections::OnHello(Connection* connection,
                        .version = hello.versions.understands,
                        .founding = hello.introduction.cluster});
   return true;
+}
+
+bool MemberConnections::MayUse(Connection* connection) {
+  if (bound_to_ == nullptr || bound_to_->Adopt(connection->ids)) return true;
+  connection->wrong = WrongAddress::kOtherCluster;
+  return false;
 }
 
 std::string MemberConnections::AddressOf(LinkId link) const {

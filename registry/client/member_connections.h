@@ -58,6 +58,8 @@ class MemberConnections {
 
   bool OnFrame(Connection* connection, const raft::Frame& frame);
   bool OnHello(Connection* connection, std::string_view payload);
+  // Checks the member against ClientOptions::bound_to.
+  bool MayUse(Connection* connection);
   // Closes the connection to an unusable member, as if the member had closed
   // it.
   void Refuse(ConnectionId id);
@@ -65,6 +67,7 @@ class MemberConnections {
   const uint64_t boot_;
   const bool is_operator_;
   const std::string name_;
+  ClusterIds* const bound_to_;
   Transport* const transport_;
   const Happened happened_;
   // The cluster of the first member that sent a hello. Endpoints of other

@@ -91,6 +91,8 @@ class RequestDispatcher {
   void SetClusterVersion(raft::Version version) {
     knowledge_.SetClusterVersion(version);
   }
+  // The node now belongs to another cluster, with other session IDs.
+  void ForgetCluster() { knowledge_ = {}; }
 
   // A HEAD request never begins a stream.
   void OnRequest(HttpRequestId id, const HttpRequest& request,

@@ -166,6 +166,30 @@ class ContentTest(ProtocolCase):
                 self.assertEqual(response.headers["Accept-Encoding"], accepted)
                 self.assertEqual(self.holders(), [])
 
+    def test_a_request_for_another_cluster_has_no_effect(self):
+        own = self.exchange(request("GET /v1/registries")).headers
+        names = ("Raregistry-Cluster", "Raregistry-Founding")
+        for name in names:
+            self.assertNotEqual(int(own[name], 16), 0)
+            other = f"{name}: {int(own[name], 16) ^ 1:016x}"
+            for line in (
+                self.put,
+                f"PUT /v1/{self.name}?hold",
+                f"PUT /v1/sessions/{self.session}",
+                f"DELETE /v1/sessions/{self.session}",
+                f"GET /v1/changes/{self.registry}?output=stream",
+                f"POST /v1/calls/{self.registry}/k",
+                f"POST /v1/calls/{self.registry}/k?method=get&output=stream",
+            ):
+                with self.subTest(name=name, line=line):
+                    response = self.exchange(request(line, other))
+                    self.assertEqual(response.status, 412)
+                    self.assertEqual(response.headers[name], own[name])
+        self.assertEqual(self.holders(), [])
+        expected = [f"{name}: {own[name]}" for name in names]
+        response = self.exchange(request(self.put, *expected, body="v"))
+        self.assertEqual(response.status, 200)
+
     def test_if_match_protects_against_delete_and_post(self):
         harmless = ("Content-Encoding: identity", 'If-None-Match: "7"')
         written = self.exchange(request(self.put, *harmless, body="v"))
