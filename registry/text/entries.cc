@@ -12,11 +12,10 @@ void WriteIdentityFields(const ProgramIdentity& identity, JsonWriter* json) {
   if (!identity.program.empty()) json->Key("program").Text(identity.program);
 }
 
-}  // namespace
-
-void Write(const Registration& registration, JsonWriter* json,
-           const std::string& host, const SessionIdentities& identities) {
-  json->BeginObject();
+void WriteRegistrationFields(const Registration& registration,
+                             const std::string& host,
+                             const SessionIdentities& identities,
+                             JsonWriter* json) {
   json->Key("session").Unsigned(registration.pid.session.value());
   json->Key("process").Unsigned(registration.pid.local);
   json->Key("value").Value(registration.value);
@@ -24,6 +23,22 @@ void Write(const Registration& registration, JsonWriter* json,
   json->Key("modified").Unsigned(registration.modified.value());
   if (!host.empty()) json->Key("host").Text(host);
   WriteIdentityFields(IdentityOf(identities, registration.pid.session), json);
+}
+
+}  // namespace
+
+void Write(const Registration& registration, JsonWriter* json,
+           const std::string& host, const SessionIdentities& identities) {
+  json->BeginObject();
+  WriteRegistrationFields(registration, host, identities, json);
+  json->Key("token").Unsigned(registration.revision.value());
+  json->EndObject();
+}
+
+void WriteWaiter(const Registration& waiter, JsonWriter* json,
+                 const SessionIdentities& identities) {
+  json->BeginObject();
+  WriteRegistrationFields(waiter, "", identities, json);
   json->EndObject();
 }
 

@@ -13,11 +13,14 @@
 
 namespace raregistry::registry {
 
-// {"session":..,"process":..,"value":..,"revision":..,"modified":..}, and
-// "host", "machine" and "program" unless they are empty.
+// {"session":..,"process":..,"value":..,"revision":..,"modified":..,"token":..}.
+// "host", "machine" and "program" precede "token" unless they are empty.
 void Write(const Registration& registration, JsonWriter* json,
            const std::string& host = "",
            const SessionIdentities& identities = {});
+// Omits "token", because a process in a queue gets its token with the name.
+void WriteWaiter(const Registration& waiter, JsonWriter* json,
+                 const SessionIdentities& identities);
 // {"revision":..,"event":..,"key":..,"registration":..}, and the reason of one
 // that is gone.
 void Write(const RegistrationChange& change, JsonWriter* json,

@@ -84,7 +84,7 @@ void WriteQueueFields(std::string_view registry, std::string_view key,
   json->Key("revision").Unsigned(revision.value());
   json->Key("waiting").BeginArray();
   for (const Registration& waiter : waiting) {
-    Write(waiter, json, "", identities);
+    WriteWaiter(waiter, json, identities);
   }
   json->EndArray();
 }

@@ -4,6 +4,7 @@
 
 #include "gtest/gtest.h"
 #include "registry/text/address.h"
+#include "registry/text/entries.h"
 #include "registry/text/json.h"
 #include "registry/text/members.h"
 #include "registry/text/message_text.h"
@@ -39,6 +40,21 @@ TEST(JsonTest, KnowsUtf8) {
         "\xf4\x90\x80\x80", "\xf5\x80\x80\x80", "a\xe2\x82"}) {
     EXPECT_FALSE(IsValidUtf8(bad));
   }
+}
+
+TEST(EntriesTest, AHolderHasATokenAndAWaiterHasNone) {
+  const Registration one{.pid = {SessionId(5), 1},
+                         .value = "v",
+                         .revision = Revision(6),
+                         .modified = Revision(8)};
+  const std::string released =
+      R"({"session":5,"process":1,"value":"v","revision":6,"modified":8)";
+  JsonWriter holder;
+  Write(one, &holder, "a:1");
+  EXPECT_EQ(holder.Take(), released + R"(,"host":"a:1","token":6})");
+  JsonWriter waiter;
+  WriteWaiter(one, &waiter, {});
+  EXPECT_EQ(waiter.Take(), released + "}");
 }
 
 TEST(MessageTextTest, NamesEachState) {

@@ -54,14 +54,17 @@ struct Registration {
   // The resource that the name protects should refuse any token that is lower
   // than the highest token it has seen.
   uint64_t token = 0;
-  // The revision of the last change to this registration. It equals `token`
-  // until the value is updated.
+  // The same number as modified(). It is not the fencing token.
   uint64_t revision = 0;
   // The holder's Options::machine and Options::program. The cluster does not
   // verify them. They are empty if the holder declares none, or if it opened
   // its session below cluster version 4.
   std::string machine = {};
   std::string program = {};
+
+  // Returns the revision at which the value last changed. It equals `token`
+  // until the value is updated.
+  uint64_t modified() const { return revision; }
 };
 
 enum class Code {

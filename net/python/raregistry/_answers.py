@@ -97,7 +97,8 @@ class Lost(Error):
 class Registration:
     """One holder of a name.
 
-    `revision` is the fencing token, and `modified` is the revision of the last change.
+    `token` is the fencing token, and `modified` is the revision of the last change.
+    `revision` is the same number as `token`.
     `host` is the address at which the holder accepts calls; only lookups report it.
     `machine` and `program` are what the holder declares about itself, and are empty if
     it declares nothing.
@@ -112,6 +113,12 @@ class Registration:
     host: Optional[str] = dataclasses.field(default=None, compare=False)
     machine: str = dataclasses.field(default="", compare=False)
     program: str = dataclasses.field(default="", compare=False)
+
+    # A field would change the constructor, `repr`, `astuple` and pickles.
+    @property
+    def token(self) -> int:
+        """The fencing token. Each new holder of the name gets a higher token."""
+        return self.revision
 
 
 @dataclasses.dataclass(frozen=True)

@@ -82,7 +82,7 @@ class PageTest(unittest.TestCase):
                         output += line.decode().split()
                         if " -N " in command and len(output) >= len(wanted):
                             run.kill()  # these responses do not end
-                number = r'(revision":|session":|modified":|retry: |id: )\d+'
+                number = r'(revision":|session":|modified":|token":|retry: |id: )\d+'
                 same = [
                     re.sub(number, r"\1N", " ".join(one)) for one in (output, wanted)
                 ]

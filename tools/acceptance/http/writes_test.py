@@ -115,10 +115,12 @@ class Version4Test(EveryVersion, WritesCase):
         again = self.ok("PUT", f"{self.mine}&process=1", "v", node="3")
         self.assertEqual(again["registration"], first)
         waiting = self.start_waiting(second)
+        self.assertNotIn("token", self.queue()[0])
         self.assertEqual(self.ok("DELETE", f"{self.mine}&process=1")["removed"], 1)
         granted = self.finish(waiting)[1]["registration"]
         self.assertEqual(granted["process"], 2)
         self.assertGreater(granted["revision"], first["revision"])
+        self.assertEqual(granted["token"], granted["revision"])
         late = self.ok("DELETE", f"{self.mine}&process=1")
         self.assertEqual((late["removed"], len(self.holders())), (0, 1))
 
