@@ -88,6 +88,15 @@ void Names::OnEvent(const AskAboutName& event, NameEffects* effects) {
   StartOrWait(id, effects);
 }
 
+void Names::OnEvent(const WithdrawQuestion& event, NameEffects* effects) {
+  const auto found = questions_.find(event.question);
+  if (found == questions_.end()) return;
+  if (!found->second.started) {
+    return Answer(event.question, Failure{Error::kUnavailable, ""}, effects);
+  }
+  effects->push_back(CancelRead{found->second.call});
+}
+
 // Names get their responses in about the order of the barrier, so each entry is
 // examined only once or twice.
 void Names::StartOrWait(QuestionId id, NameEffects* effects) {
@@ -124,6 +133,7 @@ void Names::StartQuestion(QuestionId id, NameEffects* effects) {
   }
   const CallId call(++last_call_);
   calls_.emplace(call, id);
+  question.call = call;
   effects->push_back(
       StartCall{call, question.asks_kind ? KindsRequestFor(ask) : ask.body,
                 ask.deadline});

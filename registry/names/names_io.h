@@ -148,6 +148,14 @@ struct GiveUpWaiting {
   bool operator==(const GiveUpWaiting&) const = default;
   RAREGISTRY_FIELDS(all, why, denied)
 };
+// Nobody needs the response to this read any more. It completes with
+// kUnavailable, unless its response has already arrived.
+struct WithdrawQuestion {
+  static constexpr std::string_view kName = "WithdrawQuestion";
+  QuestionId question;
+  bool operator==(const WithdrawQuestion&) const = default;
+  RAREGISTRY_FIELDS(question)
+};
 // The response to JudgeProgram.
 struct ProgramJudged {
   static constexpr std::string_view kName = "ProgramJudged";
@@ -159,7 +167,7 @@ struct ProgramJudged {
 struct NameEvent
     : std::variant<raft::Tick, SessionSeen, CallAnswered, HoldName, UpdateName,
                    ReleaseName, AskAboutName, GiveUpWaiting, ProgramJudged,
-                   ConfirmUpdate, NamesRemoved> {
+                   ConfirmUpdate, NamesRemoved, WithdrawQuestion> {
   RAREGISTRY_DECLARE_VARIANT(NameEvent);
 };
 

@@ -441,6 +441,24 @@ TEST_F(LargeProgramTest, FinishedWaitsLeaveNoWatchAtTheNode) {
   EXPECT_EQ(program_.client().unfinished_calls(), 0U);
 }
 
+TEST_F(LargeProgramTest, ACanceledMonitorLeavesNothingInAnyPhase) {
+  const Revision token = Write(Register{"d", "pool", "", 1}).revision;
+  // The client must not need a response for that, because of outages.
+  for (int rounds = 0; rounds < 8; ++rounds) {
+    Monitor(1 + rounds, token);
+    Run(rounds);
+    Do(EndView{ViewId(1 + rounds)});
+    EXPECT_EQ(program_.entries(), 0U) << rounds;
+    EXPECT_LE(program_.names().entries(), 2U) << "only the registries' kinds";
+    EXPECT_EQ(program_.client().unfinished_calls(), 0U) << rounds;
+    Run(2);
+    EXPECT_EQ(world_.node(0).watchers(), 0U) << rounds;
+  }
+  Write(EndSession{});
+  Run(5);
+  EXPECT_TRUE(Told<RegistrationGone>().empty());
+}
+
 class ReportingHostTest : public LargeProgramTest {
  protected:
   ReportingHostTest() {

@@ -23,7 +23,8 @@ void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
                   .key = event.range.one() ? event.range.from : "",
                   .body = std::move(read),
                   .deadline = raft::Time::Never(),
-                  .from_stop = event.from_stop}});
+                  .from_stop = event.from_stop},
+                 event.until_gone.has_value()});
 }
 
 void Views::OnKind(ViewId view, const CallResult& result,

@@ -58,6 +58,7 @@ class NamesWorkload : public ProgramWorkload {
           .small_history = scenario.config.bounds.node.history_bytes <
                            registry::kHistoryBytes,
           .updates = updates_ ? &update_rules_ : nullptr,
+          .cancels_monitors = spec.Has("cancels"),
           .is_gone = std::bind_front(&NamesWorkload::IsGone, this, i)};
       programs_.push_back(host->Add(
           process, std::make_unique<NameClient>(host, process, &call_rules_,
@@ -132,6 +133,8 @@ const bool kNamesWorkload = RegisterWorkload(
                 {.name = "race", .most_drawn = 0},
                 // The shortest lease of the first program.
                 {"long_lease_ms", 0, kLongLeaseMsMax, 0, 1'500},
+                // They cancel some of their monitors.
+                {.name = "cancels", .drawn_apart = true},
             },
         .registries = {kUniqueNames, kDuplicateNames, kServers, kRenewed},
         .processes = [](auto&, auto& spec) { return spec.Get("programs") + 1; },

@@ -87,6 +87,7 @@ struct NameClientOptions {
   bool healthy_cluster = false;    // it has no faults and no rate limit
   bool small_history = false;      // see JudgeIdentities
   UpdateRules* updates = nullptr;  // null: it waits for no update
+  bool cancels_monitors = false;
   // Whether this program's machine can tell that the process has exited.
   std::function<bool(std::string_view life)> is_gone;
 };

@@ -16,6 +16,7 @@ using registry::QuestionId;
 void NameClient::Act() {
   Draws draws(seed_, Stream::kOperation, process_, life_, actions_);
   watching_->TakeMore();
+  if (options_.cancels_monitors) watching_->CancelMonitors(actions_);
   if (rests_) {
     for (const std::string& key : servers_now_) CallServer(&draws, key);
     return;

@@ -61,6 +61,16 @@ void SimulatedViews::TakeMore() {
   }
 }
 
+void SimulatedViews::CancelMonitors(uint64_t turn) {
+  std::vector<ViewId> canceled;
+  for (const auto& [id, monitored] : monitors_) {
+    if ((id.value() + turn) % 8 == 0) canceled.push_back(id);
+  }
+  for (const ViewId id : canceled) {
+    if (monitors_.erase(id) > 0) tell_(registry::EndView{id});
+  }
+}
+
 void SimulatedViews::OnNews(const registry::ViewResponse& news) {
   const auto found = views_.find(news.view);
   CHECK(found != views_.end());
@@ -81,7 +91,7 @@ void SimulatedViews::OnNews(const registry::ViewResponse& news) {
 void SimulatedViews::OnGone(const registry::RegistrationGone& gone) {
   const auto found = monitors_.find(gone.view);
   if (found == monitors_.end()) {
-    return wrong_("gone_is_gone", "hears of one end twice");
+    return wrong_("gone_is_gone", "hears of one end twice, or after canceling");
   }
   const Monitored monitored = found->second;
   monitors_.erase(found);

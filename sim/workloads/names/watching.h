@@ -3,7 +3,8 @@
 //   view_is_true  at the end, a view matches the cluster's state
 //   view_goes_on  the revisions of a view rise
 //   gone_is_gone  the end of a monitored registration is reported exactly
-//                 once, and only after it has happened
+//                 once, only after it has happened, and not after the monitor
+//                 is canceled
 #ifndef RAREGISTRY_SIM_WORKLOADS_NAMES_WATCHING_H_
 #define RAREGISTRY_SIM_WORKLOADS_NAMES_WATCHING_H_
 
@@ -48,6 +49,10 @@ class SimulatedViews {
   // Ends the waits that have succeeded, and gives up half of the others. Also
   // simulates the return of the callbacks, so that paced views continue.
   void TakeMore();
+
+  // Cancels an eighth of the monitors, whatever they are waiting for. `turn`
+  // selects them.
+  void CancelMonitors(uint64_t turn);
 
   void OnNews(const registry::ViewResponse& news);
   void OnGone(const registry::RegistrationGone& gone);
