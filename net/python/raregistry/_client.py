@@ -132,10 +132,14 @@ class Held:
         return self._core.valid()
 
     def __enter__(self) -> Held:
+        self._core.enter_block()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self.release()
+        try:
+            self.release()
+        finally:
+            self._core.leave_block()
 
     @property
     def token(self) -> int:
@@ -285,7 +289,8 @@ class Registry:
     ) -> Held:
         """Waits for the lock and returns a `Held`.
 
-        If the lock is not acquired within `timeout` seconds, the `Held` is false.
+        If the lock is not acquired within `timeout` seconds, the `Held` is false. A
+        `with` block then runs all the same, and logs a warning unless it checks.
         """
         return _acquire(self._core.lock(key, value, timeout), or_false=True)
 

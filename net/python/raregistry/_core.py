@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
 from raregistry import _arguments, _log, _operations, _records, _subscriptions
+from raregistry import _variables
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import Error, Record, decode
 from raregistry._answers import to_member, to_registration
@@ -85,6 +86,8 @@ class ClientCore:
         secret: Optional[str],
         identity: Parameters,
     ) -> None:
+        for warning in _variables.warnings(os.environ):
+            _log.warn(warning)
         lease = _arguments.seconds(lease, "lease")
         timeout = _arguments.seconds(timeout, "timeout")
         if not (0 < lease < _LEASE_MAX and timeout > 0):
@@ -360,10 +363,29 @@ class HeldCore:
         self._hold = hold
         self._released = False
         self._lost = False
+        self._noticed = False  # The program has seen that the name is released.
+        self._entered_released = False
+
+    def _is_released(self) -> bool:
+        """For the calls that tell the program whether it holds the name."""
+        if self._released:
+            self._noticed = True
+        return self._released
+
+    def enter_block(self) -> None:
+        self._entered_released = self._released
+
+    def leave_block(self) -> None:
+        if self._entered_released and not self._noticed:
+            name = "/".join(self._hold.place)
+            _log.warn(
+                f"a `with` block ran without holding {name!r}, and never checked;"
+                " use locked(), which raises LockTimeout, or test the Held"
+            )
 
     def valid(self) -> bool:
         hold = self._hold
-        if self._released or self._lost or self.runner.forked:
+        if self._is_released() or self._lost or self.runner.forked:
             return False
         if hold.valid(now()):
             return True
@@ -376,13 +398,13 @@ class HeldCore:
     @property
     def token(self) -> int:
         token = self._hold.token
-        if self._released or not token:
+        if self._is_released() or not token:
             raise Lost("this object does not hold the name")
         return token
 
     @property
     def key(self) -> str:
-        return "" if self._released or not self._hold.token else self._hold.key
+        return "" if self._is_released() or not self._hold.token else self._hold.key
 
     def acquire(self) -> Operation[None]:
         hold = self._hold
@@ -390,13 +412,13 @@ class HeldCore:
 
     def update(self, value: Value) -> Operation[None]:
         hold, value = self._hold, _arguments.value(value)
-        if self._released or self._lost or self.runner.forked:
+        if self._is_released() or self._lost or self.runner.forked:
             raise Lost("this program no longer holds the name")
         return Operation(lambda machine: machine.holds.update(hold, value), writes=True)
 
     def save(self, value: Union[str, bytes]) -> Operation[None]:
         hold, data = self._hold, _arguments.body(value)
-        if self._released or self._lost or self.runner.forked:
+        if self._is_released() or self._lost or self.runner.forked:
             raise Lost("this program no longer holds the name")
         return Operation(
             lambda machine: _records.save_as_holder(machine.nodes, hold, data),

@@ -119,10 +119,14 @@ class Held:
         return self._core.valid()
 
     async def __aenter__(self) -> Held:
+        self._core.enter_block()
         return self
 
     async def __aexit__(self, *_: object) -> None:
-        await self.release()
+        try:
+            await self.release()
+        finally:
+            self._core.leave_block()
 
     @property
     def token(self) -> int:
@@ -228,7 +232,7 @@ class Holding(_Awaitable[Held]):
         return self._taken().__await__()
 
     async def __aenter__(self) -> Held:
-        held = await self._taken()
+        held = await (await self._taken()).__aenter__()
         self._entered.append((asyncio.current_task(), held))
         return held
 
@@ -240,7 +244,7 @@ class Holding(_Awaitable[Held]):
         own = [entry for entry in self._entered if entry[0] is task]
         for entry in own[-1:] or self._entered[:1]:
             self._entered.remove(entry)
-            await entry[1].release()
+            await entry[1].__aexit__()
 
 
 class Changes(AsyncIterator[Change]):

@@ -1,10 +1,13 @@
 """The sockets, the thread and the two APIs, against a scripted node on this machine."""
 
 import asyncio
+import contextlib
+import dataclasses
 import http.server
 import json
 import logging.handlers
 import math
+import os
 import queue
 import select
 import socket
@@ -175,6 +178,66 @@ class ApiTest(NodeTest):
                 with self.names().locked("k"):
                     pass
             self.assertIn("'r/k' was lost", records.get(timeout=PATIENCE).message)
+
+    def test_the_token_needs_no_new_node_and_is_no_field(self):
+        self.node.script.append({"registrations": [dict(HOLDER, modified=2)]})
+        found = self.names().lookup("k")
+        self.assertEqual((found.token, found.modified), (1, 2))
+        self.assertEqual(found, raregistry.Registration("k", "v", 7, 1, 2))
+        fields = ("k", "v", 7, 1, 2, 1, None, "", "")
+        self.assertEqual(dataclasses.astuple(found), fields)
+        self.assertNotIn("token", repr(found))
+
+    def test_only_a_block_that_never_checks_its_missing_lock_logs_a_warning(self):
+        looks = (bool, lambda held: held.token, lambda held: held.key)
+
+        async def main():
+            client = raregistry.aio.Client(self.address, timeout=PATIENCE, lease=600)
+            async with client:
+                names = client.unique("r")
+                async with names.lock("k"):
+                    async with names.lock("k", timeout=0) as held:
+                        self.assertFalse(held)
+                    warn.assert_not_called()
+                    async with names.lock("k", timeout=0):
+                        pass
+                    async with await names.lock("k", timeout=0):
+                        pass
+
+        names = self.names()
+        with mock.patch.object(_log, "warn") as warn:
+            with names.lock("k") as first:
+                for look in (*looks, lambda held: held.save("state")):
+                    with contextlib.suppress(raregistry.Lost):
+                        with names.lock("k", timeout=0) as held:
+                            look(held)
+                with names.lock("other") as held:
+                    held.release()
+                warn.assert_not_called()
+                with names.lock("k", timeout=0):
+                    warn.assert_not_called()
+                self.assertIn("without holding 'r/k'", warn.call_args.args[0])
+                self.assertTrue(first)
+            with first:
+                pass
+            self.assertEqual(warn.call_count, 2)
+            warn.reset_mock()
+            asyncio.run(main())
+            self.assertEqual(warn.call_count, 2)
+
+    def test_only_a_misspelled_variable_logs_a_warning(self):
+        wrong = {"TSL": "TLS", "SECRETFILE": "SECRET_FILE", "http": "HTTP"}
+        others = "ENDPOINTS CLUSTER HTTP_LISTEN HTTP_NAMES CLIENT_TLS PEER_TLS TOKEN"
+        others += " NODE_PLAINTEXT HELD SEEDS PLANTED PORT HTTP_PORT SERVICE_HOST"
+        others += " SECRET_FILE_PORT MACHINE PROGRAM"
+        for name in (*wrong, *others.split()):
+            with mock.patch.dict(os.environ, {f"RAREGISTRY_{name}": "private"}):
+                with mock.patch.object(_log, "warn") as warn:
+                    self.names()
+            texts = [call.args[0] for call in warn.call_args_list]
+            hints = [text.partition("did you mean RAREGISTRY_")[2] for text in texts]
+            self.assertEqual(hints, [f"{wrong[name]}?"] if name in wrong else [], name)
+            self.assertNotIn("private", "".join(texts))
 
     def test_warnings_share_a_thread_and_wait_for_no_handler(self):
         records, texts = queue.Queue(), [str(number) for number in range(100)]

@@ -1,0 +1,50 @@
+"""Finds misspelled environment variables, by the rules of net/config/variables.cc."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+
+_PREFIX = "RAREGISTRY_"
+_READ = (
+    "HTTP",
+    "MACHINE",
+    "MUTUAL_TLS",
+    "PLAINTEXT",
+    "PROGRAM",
+    "SECRET",
+    "SECRET_FILE",
+    "TLS",
+)
+_LENGTH_MAX = 64
+
+
+def _edits(a: str, b: str) -> int:
+    """Counts insertions, deletions, replacements and swaps of adjacent characters."""
+    cost = [[i + j for j in range(len(b) + 1)] for i in range(len(a) + 1)]
+    for i in range(1, len(a) + 1):
+        for j in range(1, len(b) + 1):
+            replaced = cost[i - 1][j - 1] + (a[i - 1] != b[j - 1])
+            cost[i][j] = min(cost[i - 1][j] + 1, cost[i][j - 1] + 1, replaced)
+            if i > 1 and j > 1 and (a[i - 1], a[i - 2]) == (b[j - 2], b[j - 1]):
+                cost[i][j] = min(cost[i][j], cost[i - 2][j - 2] + 1)
+    return cost[-1][-1]
+
+
+def _is_of_kubernetes(name: str) -> bool:
+    return name.endswith("_SERVICE_HOST") or "_PORT_" in name + "_"
+
+
+def warnings(environment: Mapping[str, str]) -> list[str]:
+    """Returns warnings without the variables' values, which may be secrets."""
+    found = []
+    for name in sorted(name for name in environment if name.startswith(_PREFIX)):
+        ending = name[len(_PREFIX) :]
+        if ending in _READ or len(ending) > _LENGTH_MAX or _is_of_kubernetes(name):
+            continue
+        edits, meant = min((_edits(ending.upper(), one), one) for one in _READ)
+        if edits <= max(1, len(ending) // 3) and environment.get(name):
+            found.append(
+                f"the environment variable {name!r} is not a setting and is ignored;"
+                f" did you mean {_PREFIX}{meant}?"
+            )
+    return found
