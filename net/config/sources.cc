@@ -1,9 +1,6 @@
 #include "net/config/sources.h"
 
-#include <unistd.h>
-
 #include <algorithm>
-#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -49,16 +46,15 @@ absl::Status RefuseSecrets(const RegistrydConfig& config) {
 
 }  // namespace
 
-Environment ReadEnvironment() {
-  Environment environment;
-  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
-    const std::string_view text = *entry;
-    const size_t equals = text.find('=');
-    if (text.starts_with("RAREGISTRY_") && equals < text.size() - 1) {
-      environment.emplace(text.substr(0, equals), text.substr(equals + 1));
-    }
+std::vector<std::string> NodeVariables() {
+  RegistrydConfig config;
+  Flags keys;
+  DeclareKeys(&config, &keys);
+  std::vector<std::string> variables = {kFileVariable};
+  for (const std::string& key : keys.Names()) {
+    variables.push_back(VariableOf(key));
   }
-  return environment;
+  return variables;
 }
 
 std::optional<std::string> ConfigFileOf(const std::optional<std::string>& given,

@@ -4,19 +4,18 @@
 #define RAREGISTRY_NET_CONFIG_SOURCES_H_
 
 #include <functional>
-#include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "net/config/registryd_config.h"
+#include "net/config/variables.h"
 
 namespace raregistry::net {
 
-using Environment = std::map<std::string, std::string>;
-
-// The variables of this process that begin with RAREGISTRY_ and are not empty.
-Environment ReadEnvironment();
+// The variables that a node reads.
+std::vector<std::string> NodeVariables();
 
 // `given`, or else RAREGISTRY_CONFIG.
 std::optional<std::string> ConfigFileOf(const std::optional<std::string>& given,

@@ -3,6 +3,7 @@
 #include <fstream>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -55,6 +56,53 @@ TEST_F(SourcesTest, VariablesOfClientsAndOfKubernetesChangeNothing) {
   EXPECT_EQ(Read(environment),
             "data_dir is missing; set --data_dir or use --config=FILE");
   EXPECT_EQ(config_, RegistrydConfig());
+}
+
+std::vector<std::string> Warnings(const std::string& ending,
+                                  const std::vector<std::string>& read) {
+  return WarningsOfVariables({{"RAREGISTRY_" + ending, "private"}}, read);
+}
+
+TEST(VariablesTest, ANearMatchGetsAWarningWithoutItsValue) {
+  for (const char* ending : {"CLEINT_TLS", "CLIENTTLS", "CLIENT_TSL",
+                             "client_tls", "CLIENT_TLS ", "CLIENT_TLS\n"}) {
+    EXPECT_THAT(Warnings(ending, NodeVariables()),
+                testing::ElementsAre(testing::AllOf(
+                    testing::EndsWith("did you mean RAREGISTRY_CLIENT_TLS?"),
+                    testing::Not(testing::ContainsRegex("private|\n")))))
+        << ending;
+  }
+  EXPECT_EQ(Warnings("CONFG", NodeVariables()).size(), 1U);
+  EXPECT_EQ(Warnings("TSL", ClientVariables()).size(), 1U);
+  EXPECT_EQ(Warnings("ENDPOINT", ClientVariables()).size(), 1U);
+}
+
+// A new setting must not be so close to another variable that it gets a
+// warning.
+TEST(VariablesTest, OurOwnVariablesAndThoseOfKubernetesGetNoWarning) {
+  std::vector<std::string> endings = {
+      "HTTP",         "TOKEN",         "HELD",         "LOCK_SESSIONS",
+      "CALLER_DIR",   "SEEDS",         "SCENARIO",     "WITH",
+      "CONDA",        "CONDA_CHANNEL", "CONDA_PREFIX", "DEBIAN",
+      "FORBID_SKIPS", "PLANTED",       "OS_ROOT"};
+  std::vector<std::string> services = {""};
+  for (const auto& read : {NodeVariables(), ClientVariables()}) {
+    for (const std::string& name : read) {
+      endings.push_back(name.substr(name.find('_') + 1));
+      services.push_back(endings.back() + "_");
+    }
+  }
+  for (const std::string& service : services) {
+    for (const char* rest : {"SERVICE_HOST", "SERVICE_PORT", "PORT",
+                             "SERVICE_PORT_HTTP", "PORT_7200_TCP_ADDR"}) {
+      endings.push_back(service + rest);
+    }
+  }
+  for (const auto& read : {NodeVariables(), ClientVariables()}) {
+    for (const std::string& ending : endings) {
+      EXPECT_THAT(Warnings(ending, read), testing::IsEmpty());
+    }
+  }
 }
 
 // Kubernetes forms its variables from the name of a service and these endings.

@@ -301,7 +301,7 @@ void CallActorThen(Registry* registry, std::string_view key,
                                          timeout, std::string(method));
   }
   Core::Each each = EachOf(then, std::move(context));
-  if (registry == nullptr) return each(MovedFrom());
+  if (registry == nullptr) return CompleteUnusable(each, MovedFrom());
   if (registry->core->InForkedChild()) {
     return CompleteUnusable(each, InAForkedChild());
   }

@@ -79,6 +79,7 @@ void Background::On(const registry::RegistrationGone& gone) {
   const auto found = views_.find(gone.view);
   if (found == views_.end()) return;
   const std::shared_ptr<Watcher> watcher = std::move(found->second.watcher);
+  const std::shared_ptr<ViewState> state = std::move(found->second.state);
   views_.erase(found);
   Answer change{.entries = {*watcher->monitored}};
   if (gone.change.has_value()) {
@@ -86,9 +87,10 @@ void Background::On(const registry::RegistrationGone& gone) {
   } else {  // it had ended before this began
     change.entries[0].gone = registry::Reason::kUnknown;
   }
-  watcher->worker->Run([watcher, change, report = report_] {
+  watcher->worker->Run([watcher, state, change, report = report_] {
     CallGuarded("Monitor", watcher->about, report,
                 [&] { watcher->each(change); });
+    state->Cancel();  // destroys the callback on this thread
   });
   watcher->worker->Retire();
 }

@@ -455,7 +455,7 @@ void CallThenFor(Registry* registry, std::string_view key,
                  void (*then)(void*, const Answer*),
                  std::shared_ptr<void> context) noexcept {
   Core::Each each = EachOf(then, std::move(context));
-  if (registry == nullptr) return each(MovedFrom());
+  if (registry == nullptr) return CompleteUnusable(each, MovedFrom());
   if (registry->core->InForkedChild()) {
     return CompleteUnusable(each, InAForkedChild());
   }
@@ -521,15 +521,9 @@ void MonitorHolder(Registry* registry, std::string_view key, Data value,
                    std::string_view program,
                    void (*ended)(void*, const Answer*),
                    std::shared_ptr<void> context) noexcept {
-  if (registry == nullptr || registry->core->InForkedChild()) return;
-  registry->core->Monitor(
-      NameOf(registry, key),
-      {.key = std::string(key),
-       .value = ToValue(value),
-       .token = token,
-       .revision = revision,
-       .identity = {std::string(machine), std::string(program)}},
-      EachOf(ended, std::move(context)));
+  // Without EndMonitor, the monitor keeps running.
+  delete StartMonitor(registry, key, value, token, revision, machine, program,
+                      ended, std::move(context));
 }
 
 void EndWatch(View* view) noexcept {

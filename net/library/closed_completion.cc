@@ -1,8 +1,10 @@
 #include "net/library/closed_completion.h"
 
+#include <iostream>
 #include <string>
 
 #include "net/library/guarded.h"
+#include "net/library/print.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -11,38 +13,61 @@ namespace {
 
 // A pointer stays usable while static objects, such as a Client, are destroyed.
 thread_local RestartCount* thread_restarts = nullptr;
+// The completions on this thread's stack. Unlike RestartCount::depth, this
+// omits those that have posted the running code to an executor.
+thread_local int thread_completions = 0;
 
 }  // namespace
 
 ClosedCompletion::ClosedCompletion()
     : count_(thread_restarts != nullptr ? thread_restarts : &own_),
-      depth_before_(count_->depth()) {
+      depth_before_(count_->depth()),
+      enclosing_(thread_completions++) {
   thread_restarts = count_;
 }
 
 ClosedCompletion::~ClosedCompletion() {
+  thread_completions = enclosing_;
   count_->set_depth(depth_before_);
   if (count_ == &own_) thread_restarts = nullptr;
 }
 
-std::shared_ptr<const Answer> ClosedCompletion::Begin(const char* what,
-                                                      const NameText& about,
-                                                      const Answer& result) {
-  const bool exhausted = count_->Begin(what + about.registry + '/' + about.key);
-  if (!exhausted || result.code != Code::kUnavailable) return nullptr;
-  return std::make_shared<const Answer>(Problem(
+const Answer* ClosedCompletion::Begin(const char* what, const NameText& about,
+                                      const Answer& result,
+                                      std::atomic<bool>* reported) {
+  using Verdict = RestartCount::Verdict;
+  const Verdict verdict =
+      count_->Begin(what + about.registry + '/' + about.key, enclosing_);
+  if (verdict == Verdict::kDrop) {
+    // Options::report must not run after ~Client.
+    if (reported->exchange(true)) return nullptr;
+    const std::string callback = about.registry.empty()
+                                     ? "a callback"
+                                     : Escaped(FunctionText(what, about));
+    std::cerr << "raregistry: Dropped " + callback +
+                     ", because it kept retrying on a closed client or an "
+                     "unusable object. Check client_closed() and the error's "
+                     "code before you retry.\n";
+    return nullptr;
+  }
+  if (verdict == Verdict::kPass || result.code != Code::kUnavailable) {
+    return &result;
+  }
+  refusal_ = std::make_unique<const Answer>(Problem(
       Code::kInvalid, "The raregistry::Client was destroyed, but " +
                           FunctionText(what, about) +
                           " has restarted its operation " +
                           std::to_string(RestartCount::kRestartsMax) +
                           " times. Check client_closed() before you retry."));
+  return refusal_.get();
 }
 
 void CompleteUnusable(const std::function<void(const Answer&)>& then,
                       const Answer& why) {
+  static std::atomic<bool> reported = false;
   ClosedCompletion closed;
-  const auto refusal = closed.Begin("an operation", {}, why);
-  then(refusal != nullptr ? *refusal : why);
+  const Answer* passed = closed.Begin("an operation", {}, why, &reported);
+  if (passed != nullptr) then(*passed);
 }
 
 int CompletionDepth() noexcept {

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "net/config/variables.h"
 #include "net/library/closed_completion.h"
 #include "net/library/endpoints.h"
 #include "net/library/guarded.h"
@@ -46,6 +47,8 @@ constexpr auto kPatience = std::chrono::seconds(1);
 
 Core::Core(Settings settings)
     : settings_(std::move(settings)), forks_(ForksSoFar()) {
+  // A program may take each call of Options::report for the loss of a name.
+  net::WarnOfVariables("raregistry: ", net::ClientVariables());
   if (const std::string why = net::WhyProtobufIsUnusable(); !why.empty()) {
     invalid_ = Problem(Code::kInvalid, "The Client cannot start: " + why + ".");
     return;
@@ -250,12 +253,13 @@ void Core::RunCallback(Completion* completion, Callbacks* of) {
 void Core::Complete(const char* what, const NameText& about,
                     const Answer& result, const Each& then) {
   std::optional<ClosedCompletion> closed;
-  const auto refusal =
-      closed_ ? closed.emplace().Begin(what, about, result) : nullptr;
-  const Answer& passed = refusal != nullptr ? *refusal : result;
+  const Answer* const passed =
+      closed_ ? closed.emplace().Begin(what, about, result, &reported_retries_)
+              : &result;
+  if (passed == nullptr) return;
   CallGuarded(
       what, about, [this](const Answer& thrown) { Report(thrown); },
-      [&] { then(passed); });
+      [&] { then(*passed); });
 }
 
 std::shared_ptr<HeldState> Core::Hold(const NameText& name,
@@ -453,25 +457,31 @@ std::shared_ptr<ViewState> Core::Watch(const NameText& name,
   return state;
 }
 
-void Core::Monitor(const NameText& name, const Answer::Entry& registration,
-                   Each ended) {
-  Answer wrong = Check(name);
-  if (wrong.code != Code::kOk) return Report(wrong);
+std::shared_ptr<ViewState> Core::Monitor(const NameText& name,
+                                         const Answer::Entry& registration,
+                                         uint64_t* watch, Each ended) {
   auto state = std::make_shared<ViewState>(name.registry, name.unique,
                                            raft::Millis(settings_.lease_ms));
-  auto watcher = std::make_shared<Watcher>(workers_.Add(), name,
-                                           std::move(ended), registration);
+  if (const Answer wrong = Check(name); wrong.code != Code::kOk) {
+    Report(wrong);
+    return state;
+  }
+  // The monitor could never fire, and nothing would retire its worker.
+  if (closed_) return state;
+  *watch = ++last_watch_;
+  auto watcher = std::make_shared<Watcher>(
+      workers_.Add(), name, state->Track(std::move(ended)), registration);
   registry::WatchNames names{
-      .view = registry::ViewId(++last_watch_),
+      .view = registry::ViewId(*watch),
       .registry = name.registry,
       .kind = KindOf(name),
       .range = registry::KeyRange::OfKey(name.key),
       .until_gone = registry::Revision(registration.token),
       .follows_updates = !name.unique};
-  Post([names, state = std::move(state),
-        watcher = std::move(watcher)](Background* background) {
+  Post([names, state, watcher = std::move(watcher)](Background* background) {
     background->Watch(names, state, watcher);
   });
+  return state;
 }
 
 std::string Core::Trouble() const {

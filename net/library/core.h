@@ -134,9 +134,10 @@ class Core {
                                    const registry::KeyRange& range, bool once,
                                    uint64_t* watch, Each each = nullptr,
                                    bool until_found = false);
-  // Calls `ended` once, when the registration has ended.
-  void Monitor(const NameText& name, const Answer::Entry& registration,
-               Each ended);
+  // Calls `ended` once when the registration ends, unless EndWatch comes first.
+  std::shared_ptr<ViewState> Monitor(const NameText& name,
+                                     const Answer::Entry& registration,
+                                     uint64_t* watch, Each ended);
   void EndWatch(uint64_t watch);
   // Lists the names that have the key of `name` as a prefix.
   Answer List(const NameText& name);
@@ -153,7 +154,7 @@ class Core {
   void RunCallback(const char* what, NameText about, Each then, Answer result,
                    Callbacks* of = nullptr);
   // Passes `result` to a callback, as CallGuarded does. A closed client may
-  // pass another result; see RestartCount.
+  // pass another result, or drop the callback; see RestartCount.
   void Complete(const char* what, const NameText& about, const Answer& result,
                 const Each& then);
   // Passes `what` to Options::report, on another thread.
@@ -237,6 +238,7 @@ class Core {
   // For LookupThen and SendThen. The program's threads limit blocking requests.
   OpenRequests open_requests_{100'000, 256 << 20};
   std::atomic<bool> reported_dropped_call_ = false;
+  std::atomic<bool> reported_retries_ = false;
   const std::shared_ptr<ServerThreads> server_threads_ =
       std::make_shared<ServerThreads>(&threads_, settings_.max_server_threads);
   std::mutex mutex_;

@@ -2,11 +2,16 @@
 #include <raregistry/actors.h>
 
 #include <chrono>
+#include <cstdint>
+#include <cstdlib>
 #include <functional>
 #include <latch>
 #include <memory>
 #include <optional>
 #include <string>
+#include <thread>
+#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -37,13 +42,199 @@ TEST(RestartCountTest, CountsNestingAndRepetitionButNoFanOut) {
   internal::RestartCount nested;
   internal::RestartCount repeated;
   internal::RestartCount fan_out;
-  for (int i = 0; i < 200; ++i) {
-    EXPECT_EQ(nested.Begin(std::to_string(i)), i >= 100);
-    EXPECT_EQ(repeated.Begin("same"), i >= 100);
+  using enum internal::RestartCount::Verdict;
+  for (int i = 0; i < 600; ++i) {
+    const auto limited = i < 100 ? kPass : kRefuse;
+    EXPECT_EQ(nested.Begin(std::to_string(i), i), i < 500 ? limited : kDrop);
+    EXPECT_EQ(repeated.Begin("same", 1), limited);
     repeated.set_depth(1);
-    EXPECT_FALSE(fan_out.Begin(std::to_string(i)));
+    EXPECT_EQ(fan_out.Begin(std::to_string(i), 1), kPass);
     fan_out.set_depth(1);
   }
+  nested.set_depth(1);
+  EXPECT_EQ(nested.Begin("unrelated", 1), kPass);
+}
+
+size_t CountIn(const std::string& text, const std::string& part) {
+  const size_t at = text.find(part);
+  return at == text.npos ? 0 : 1 + CountIn(text.substr(at + 1), part);
+}
+
+TEST_F(LifetimesTest, ACallbackThatIgnoresEveryCodeIsDroppedAndReportedOnce) {
+  auto watch = actors_.Watch("k", "get");
+  const Held held = names_.Hold("k");
+  const DuplicateRegistry groups = client_->Duplicate("groups");
+  const Held empty;
+  Subscription<std::string> unused;
+  UniqueRegistry moved = names_;
+  Actors moved_actors = actors_;
+  const std::tuple taken(std::move(moved), std::move(moved_actors));
+  client_.reset();
+
+  std::function<void()> retry;
+  const auto owned = std::make_shared<int>();
+  const auto then = [&retry, owned](const auto&) { retry(); };
+  // NOLINTBEGIN(bugprone-use-after-move)
+  const std::vector<std::function<void()>> starts = {
+      [&] { actors_.CallThen("k", "get", "", then); },
+      [&] { actors_.SendThen("k", "add", "", then); },
+      [&] { static_cast<void>(actors_.Watch("k", "get", "", then)); },
+      [&] { names_.CallThen("k", "", then); },
+      [&] { names_.CallThenWithin(std::chrono::seconds(1), "k", "", then); },
+      [&] { names_.LookupThen("k", then); },
+      [&] { names_.LookupThen("", then); },
+      [&] { groups.LookupThen("k", then); },
+      [&] { watch.NextThen(then); },
+      [&] { held.WaitThen(then); },
+      [&] { empty.WaitThen(then); },
+      [&] { unused.NextThen(then); },
+      [&] { moved.CallThen("k", "", then); },
+      [&] { moved.LookupThen("k", then); },
+      [&] { moved_actors.CallThen("k", "get", "", then); },
+      [&] { moved_actors.SendThen("k", "add", "", then); },
+      [&] { static_cast<void>(moved_actors.Watch("k", "get", "", then)); }};
+  // NOLINTEND(bugprone-use-after-move)
+  testing::internal::CaptureStderr();
+  for (const auto& start : starts) {
+    for (const int retries : {1, 2}) {
+      int calls = 0;
+      retry = [&] {
+        ++calls;
+        for (int i = 0; i < retries; ++i) start();
+      };
+      start();
+      EXPECT_EQ(calls, 500) << &start - starts.data();
+      EXPECT_EQ(owned.use_count(), 2) << &start - starts.data();
+    }
+  }
+  const std::string reports = testing::internal::GetCapturedStderr();
+  EXPECT_EQ(CountIn(reports, "Dropped the CallThen callback"), 1U) << reports;
+  // The objects without a client share one report for the whole process.
+  EXPECT_LE(CountIn(reports, "Dropped"), 2U) << reports;
+}
+
+TEST_F(LifetimesTest, AMonitorWithAHandleReportsTheEndInBothKinds) {
+  const DuplicateRegistry groups = client_->Duplicate("groups");
+  Held name = names_.Hold("k", "old");
+  Held member = groups.Hold("g");
+  ASSERT_TRUE(Has(name.UpdateAndWait("new"), Code::kOk));
+  const Registration found = *names_.Lookup("k");
+  EXPECT_EQ(found.token, name.token());
+  EXPECT_GT(found.modified(), found.token);
+  EXPECT_EQ(found.modified(), found.revision);
+
+  Channel<Change> ends;
+  const auto put = [&](const Change& change) { ends.Put(change); };
+  MonitorHandle first = names_.StartMonitor(found, put);
+  MonitorHandle second = groups.StartMonitor(groups.Lookup("g")->at(0), put);
+  const MonitorHandle moved = std::exchange(first, {});
+  EXPECT_TRUE(first.CancelAndWait());
+  name = {};
+  EXPECT_EQ(ends.Take().registration.key, "k");
+  member = {};
+  EXPECT_EQ(ends.Take().registration.key, "g");
+  EXPECT_TRUE(second.CancelAndWait());
+}
+
+TEST_F(LifetimesTest, ACanceledMonitorLeavesNoCallbackAndNoWatch) {
+  ServerForTests server;
+  Client client({.endpoints = server.endpoint()});
+  const UniqueRegistry names = client.Unique("names");
+  Held held = names.Hold("k");
+  const Registration found = *names.Lookup("k");
+  const auto await_watches = [&](uint64_t count) {
+    while (server.Watches() != count) std::this_thread::yield();
+  };
+  const auto owned = std::make_shared<int>();
+  const auto never = [owned](const Change&) { ADD_FAILURE(); };
+  MonitorHandle destroyed = names.StartMonitor(found, never);
+  MonitorHandle canceled = names.StartMonitor(found, never);
+  await_watches(1);
+  destroyed = {};
+  EXPECT_EQ(owned.use_count(), 3);
+  EXPECT_TRUE(canceled.CancelAndWait());
+  EXPECT_EQ(owned.use_count(), 2);
+  await_watches(0);
+
+  // The monitors of a key share a watch, which a cancellation must not end.
+  Channel<bool> ended;
+  destroyed = names.StartMonitor(found, never);
+  MonitorHandle kept =
+      names.StartMonitor(found, [&](const Change&) { ended.Put(true); });
+  await_watches(1);
+  destroyed = {};
+  held = {};
+  EXPECT_TRUE(ended.Take());
+  EXPECT_TRUE(kept.CancelAndWait());
+}
+
+TEST_F(LifetimesTest, AMonitorCanBeCanceledFromItsCallbackAndByOtherThreads) {
+  Held held = names_.Hold("k");
+  const Registration found = *names_.Lookup("k");
+  Channel<bool> waited;
+  std::latch assigned(1);
+  MonitorHandle own;
+  own = names_.StartMonitor(found, [&](const Change&) {
+    assigned.wait();
+    const bool result = own.CancelAndWait();
+    own = {};
+    waited.Put(result);
+  });
+  assigned.count_down();
+  held = {};
+  EXPECT_FALSE(waited.Take());
+
+  // The registration has ended, so each callback races with its cancellation.
+  for (int i = 0; i < 100; ++i) {
+    std::latch begun(1);
+    int steps = 0;
+    MonitorHandle racing = names_.StartMonitor(found, [&](const Change&) {
+      ++steps;
+      begun.count_down();
+      std::this_thread::yield();
+      ++steps;
+    });
+    if (i % 2 == 0) begun.wait();
+    ASSERT_TRUE(racing.CancelAndWait());
+    ASSERT_NE(steps, 1);
+  }
+}
+
+TEST_F(LifetimesTest, AMonitorHandleOutlivesItsClient) {
+  const Held held = names_.Hold("k");
+  const Registration found = *names_.Lookup("k");
+  const auto owned = std::make_shared<int>();
+  const auto ignore = [owned](const Change&) {};
+  MonitorHandle before = names_.StartMonitor(found, ignore);
+  const MonitorHandle only_destroyed = names_.StartMonitor(found, ignore);
+  MonitorHandle invalid = names_.StartMonitor({}, ignore);
+  EXPECT_TRUE(Has(reports_.Take(), Code::kInvalid, "empty"));
+  client_.reset();
+  MonitorHandle after = names_.StartMonitor(found, ignore);
+  EXPECT_EQ(owned.use_count(), 2);
+  EXPECT_TRUE(before.CancelAndWait());
+  EXPECT_TRUE(invalid.CancelAndWait());
+  EXPECT_TRUE(after.CancelAndWait());
+}
+
+TEST(VariablesTest, AClientAndAMemberWarnOfTheirMisspelledVariables) {
+  setenv("RAREGISTRY_MUTAL_TLS", "private", 1);
+  setenv("RAREGISTRY_CLEINT_TLS", "private", 1);
+  testing::internal::CaptureStderr();
+  { const Client client(InMemory()); }
+  const std::string of_client = testing::internal::GetCapturedStderr();
+  testing::internal::CaptureStderr();
+  { const Member member({.cluster = "memory:variables"}); }
+  const std::string of_member = testing::internal::GetCapturedStderr();
+  unsetenv("RAREGISTRY_MUTAL_TLS");
+  unsetenv("RAREGISTRY_CLEINT_TLS");
+  EXPECT_EQ(of_client,
+            "raregistry: the environment variable \"RAREGISTRY_MUTAL_TLS\" is "
+            "not a setting and is ignored; did you mean "
+            "RAREGISTRY_MUTUAL_TLS?\n");
+  EXPECT_EQ(CountIn(of_member, "did you mean"), 1U) << of_member;
+  EXPECT_EQ(CountIn(of_member, "mean RAREGISTRY_CLIENT_TLS?"), 1U);
+  EXPECT_EQ(CountIn(of_member, "private"), 0U);
 }
 
 TEST_F(LifetimesTest, OnlyEndlessRetriesOfAClosedClientGetAnotherCode) {

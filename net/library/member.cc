@@ -11,6 +11,8 @@
 #include <thread>
 #include <utility>
 
+#include "net/config/sources.h"
+#include "net/config/variables.h"
 #include "net/library/endpoints.h"
 #include "net/library/member_log.h"
 #include "net/library/memory_cluster.h"
@@ -162,6 +164,10 @@ Member* OpenMember(MemberSettings* settings) noexcept {
   member->log = std::make_shared<MemberLog>(
       std::move(taken->log),
       facts.ok() ? facts->config.log_level : sources.default_log_level);
+  for (const std::string& warning :
+       net::WarningsOfVariables(sources.environment, net::NodeVariables())) {
+    member->log->Write(net::Severity::kWarning, warning);
+  }
   member->node = std::make_shared<net::EmbeddedNode>(
       facts, net::Log(std::bind_front(&MemberLog::Write, member->log)));
   MakeOffer(member.get(), std::move(other));

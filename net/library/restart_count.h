@@ -8,6 +8,7 @@
 #define RAREGISTRY_NET_LIBRARY_RESTART_COUNT_H_
 
 #include <algorithm>
+#include <cstdint>
 #include <map>
 #include <string>
 
@@ -21,8 +22,26 @@ class RestartCount {
   // Ends a loop that retries with a new key each time.
   static constexpr size_t kOperationsMax = 100'000;
 
-  // A completion begins. Returns whether its operation has reached the limit.
-  bool Begin(const std::string& operation) {
+  // Protects the stack from a callback that ignores kInvalid too. The margin
+  // lets a callback finish a list of operations whose results it ignores.
+  static constexpr int kNestedMax = 500;
+
+  enum class Verdict : uint8_t { kPass, kRefuse, kDrop };
+
+  // A completion begins inside `enclosing` others on the same stack.
+  Verdict Begin(const std::string& operation, int enclosing) {
+    if (!ReachesLimit(operation)) return Verdict::kPass;
+    // A callback that retries twice would otherwise run 2^500 times.
+    if (enclosing >= kNestedMax) dropping_ = true;
+    return dropping_ ? Verdict::kDrop : Verdict::kRefuse;
+  }
+  // The number of completions that have led to the running code.
+  int depth() const { return depth_; }
+  // Ends a completion, or continues one that began elsewhere.
+  void set_depth(int depth) { depth_ = depth; }
+
+ private:
+  bool ReachesLimit(const std::string& operation) {
     if (starts_.size() >= kOperationsMax) {
       ++depth_;
       return true;
@@ -32,13 +51,9 @@ class RestartCount {
     if (starts < kRestartsMax) ++starts;
     return restarts >= kRestartsMax;
   }
-  // The number of completions that have led to the running code.
-  int depth() const { return depth_; }
-  // Ends a completion, or continues one that began elsewhere.
-  void set_depth(int depth) { depth_ = depth; }
 
- private:
   int depth_ = 0;
+  bool dropping_ = false;
   std::map<std::string, int> starts_;
 };
 

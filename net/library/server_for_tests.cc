@@ -12,6 +12,7 @@
 #include "net/tls/secrets.h"
 #include "raft/base/check.h"
 #include "raft/storage/storage.h"
+#include "registry/protocol/counters.h"
 
 namespace raregistry {
 
@@ -102,6 +103,13 @@ std::string ServerForTests::MessageErrors(const std::string& type) {
   std::string errors;
   for (const auto& message : page.messages) errors += message.error;
   return errors;
+}
+
+uint64_t ServerForTests::Watches() {
+  net::BlockingClient client({.client = {.endpoints = {endpoint()}}});
+  return registry::CounterValue(
+      std::get<registry::StatusReply>(client.Call(registry::StatusRequest{})),
+      counters::kWatches);
 }
 
 void ServerForTests::AllowOnly(const std::string& grant) {

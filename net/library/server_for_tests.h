@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_NET_LIBRARY_SERVER_FOR_TESTS_H_
 #define RAREGISTRY_NET_LIBRARY_SERVER_FOR_TESTS_H_
 
+#include <cstdint>
 #include <memory>
 #include <string>
 
@@ -24,6 +25,8 @@ class ServerForTests {
   std::string HostOf(const std::string& registry, const std::string& key);
   // The errors that `registryctl messages list` shows for a type.
   std::string MessageErrors(const std::string& type);
+  // The number of watches that wait at the node.
+  uint64_t Watches();
   // From now on, programs without a secret have only this permission.
   void AllowOnly(const std::string& grant);
 

@@ -38,10 +38,15 @@ SubscriptionState::Callback ReceiverOf(void (*call)(void*, Delivery*),
   };
 }
 
-void DeliverError(const SubscriptionState::Callback& callback, Answer error) {
-  Delivery delivery{.result = std::make_shared<const Answer>(std::move(error)),
-                    .last = true};
-  callback(&delivery);
+void DeliverError(const SubscriptionState::Callback& callback,
+                  const Answer& why) {
+  CompleteUnusable(
+      [&](const Answer& error) {
+        Delivery delivery{.result = std::make_shared<const Answer>(error),
+                          .last = true};
+        callback(&delivery);
+      },
+      why);
 }
 
 Answer WaitWasCanceled() {
@@ -110,13 +115,40 @@ uint64_t WaitThenFor(const Held* held, int64_t timeout,
                      std::mem_fn(&Core::WaitThen));
   }
   const std::unique_ptr<const Answer> why(ErrorOf(held));
-  each(*why);
+  CompleteUnusable(each, *why);
   return 0;
 }
 
 void CancelWait(const Held* held, uint64_t wait) noexcept {
   if (wait == 0 || held->core->InForkedChild()) return;
   held->state->EndWait(wait, WaitWasCanceled());
+}
+
+View* StartMonitor(Registry* registry, std::string_view key, Data value,
+                   uint64_t token, uint64_t revision, std::string_view machine,
+                   std::string_view program,
+                   void (*ended)(void*, const Answer*),
+                   std::shared_ptr<void> context) noexcept {
+  if (CheckHandle(registry).code != Code::kOk) return nullptr;
+  auto view = std::make_unique<View>();
+  view->core = registry->core;
+  view->state = registry->core->Monitor(
+      NameOf(registry, key),
+      {.key = std::string(key),
+       .value = ToValue(value),
+       .token = token,
+       .revision = revision,
+       .identity = {std::string(machine), std::string(program)}},
+      &view->watch, EachOf(ended, std::move(context)));
+  return view.release();
+}
+
+// The callback is destroyed here. On the background thread, a destructor that
+// asks the cluster would wait for itself.
+void EndMonitor(View* view) noexcept {
+  if (view == nullptr || view->core->InForkedChild()) return;
+  view->state->Cancel();
+  EndWatch(view);
 }
 
 void LookupThen(Registry* registry, std::string_view key,

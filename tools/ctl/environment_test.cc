@@ -22,6 +22,13 @@ using testing::HasSubstr;
 
 class ProcessEnvironmentTest : public ShellTest {};
 
+TEST_F(ProcessEnvironmentTest, AMisspelledVariableGetsAWarning) {
+  const std::string status = "RAREGISTRY_TSL=private registryctl status";
+  EXPECT_EQ(Run(status + " 2>&1 >/dev/null"),
+            "registryctl: warning: the environment variable \"RAREGISTRY_TSL\" "
+            "is not a setting and is ignored; did you mean RAREGISTRY_TLS?\n");
+}
+
 // As sudo runs it: the guard may not signal it.
 TEST_F(ProcessEnvironmentTest, AnUnkillableProcessIsNamed) {
   const std::string as_other = "setpriv --reuid=65534 --clear-groups ";

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
+#include "net/config/variables.h"
 #include "registry/text/secret_text.h"
 #include "tools/common/output.h"
 #include "tools/ctl/registryctl_command.h"
@@ -582,6 +583,7 @@ int Main(std::vector<std::string> args) {
   if (name == "completion" && !args.empty() && args.front() == "words") {
     return PrintWords({args.begin() + 1, args.end()});
   }
+  net::WarnOfVariables("registryctl: warning: ", net::ClientVariables());
   Invocation invocation(*command, std::move(args));
   return command->run(&invocation);
 }

@@ -226,5 +226,29 @@ TEST_F(ProcessEnvironmentTest, BothSidesNameThePortOfMembers) {
               HasSubstr("a client connected to the peer port"));
 }
 
+TEST_F(ProcessEnvironmentTest, WarnsOnceOfAMisspelledVariable) {
+  const auto expect_warning = [](const std::string& log) {
+    const std::string hint = "did you mean RAREGISTRY_CLIENT_TLS?";
+    EXPECT_THAT(log, HasSubstr(hint));
+    EXPECT_EQ(log.find(hint), log.rfind(hint)) << log;
+    EXPECT_THAT(log, testing::Not(HasSubstr("hidden-value")));
+  };
+  setenv("RAREGISTRY_CLEINT_TLS", "hidden-value", 1);
+  for (const char* flag : {"--check", "--node=1", "--no_such_flag"}) {
+    auto child = ChildProcess::Start(
+        {"/bin/sh", "-c", absl::StrCat(kRegistryd, " ", flag, " 2>&1")});
+    ASSERT_TRUE(child.ok()) << child.status();
+    expect_warning((*child)->ReadOutput());
+    (*child)->Wait();
+  }
+  unsetenv("RAREGISTRY_CLEINT_TLS");
+  MakeCluster(1);
+  setenv("RAREGISTRY_CLEINT_TLS", "hidden-value", 1);
+  EXPECT_TRUE(cluster_->StartAll().ok());
+  unsetenv("RAREGISTRY_CLEINT_TLS");
+  EXPECT_EQ(cluster_->Terminate(0), 0);
+  expect_warning(ReadFile(cluster_->log_path(0)));
+}
+
 }  // namespace
 }  // namespace raregistry::tools

@@ -38,6 +38,8 @@
 #include "net/config/development.h"
 #include "net/config/registryd_config.h"
 #include "net/config/settings.h"
+#include "net/config/sources.h"
+#include "net/config/variables.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/server.h"
 #include "net/server/shared_memory.h"
@@ -83,6 +85,11 @@ int Fail(ExitCode code, std::string_view text) {
   std::fprintf(stderr, "registryd: %s\n",
                registry::HideSecrets(std::string(text)).c_str());
   return code;
+}
+
+// For runs that have no diagnostic log.
+void PrintWarnings() {
+  net::WarnOfVariables("warning: ", net::NodeVariables());
 }
 
 // The end of a run that is there to print something.
@@ -458,6 +465,10 @@ std::optional<int> ServeOnce(const CommandLine& line,
   SetUpLog(config.node, config.log_level, config.log_format);
   raft::SetCheckFailureHook(OnWrongProgram);
   if (!relay->has_value()) {
+    for (const std::string& text : net::WarningsOfVariables(
+             net::ReadEnvironment(), net::NodeVariables())) {
+      NodeLog().Warn(text);
+    }
     net::WarnOfVersion(config, NodeLog());
     net::WarnOfFolder(config, NodeLog());
     net::WarnOfStrangers(config, NodeLog());
@@ -506,7 +517,10 @@ int Serve(const CommandLine& line, const std::vector<std::string>& args) {
   if (line.development ||
       (net::FormatsAtStartup(config) && net::CountsAsEmpty(config))) {
     const absl::Status made = MakeDirectory(config);
-    if (!made.ok()) return Fail(kCannotStart, std::string(made.message()));
+    if (!made.ok()) {
+      PrintWarnings();
+      return Fail(kCannotStart, std::string(made.message()));
+    }
     EndOnStopSignals(/*fails=*/false);  // Formatting has deferred them.
   }
   std::optional<SignalRelay> relay;
@@ -517,6 +531,7 @@ int Serve(const CommandLine& line, const std::vector<std::string>& args) {
 
 int Main(const std::vector<std::string>& args) {
   absl::StatusOr<CommandLine> line = ParseCommandLine(args);
+  if (!line.ok() || !AsksToServe(args)) PrintWarnings();
   if (!line.ok()) {
     // systemd must retry until the machine has its address and DNS.
     const bool retry = absl::IsUnavailable(line.status()) &&
@@ -551,6 +566,7 @@ int Main(const std::vector<std::string>& args) {
   }
   const absl::Status valid = net::Validate(line->config);
   if (!valid.ok()) {
+    if (!line->check) PrintWarnings();
     return Fail(kWrongUsage,
                 absl::StrCat(valid.message(), "; see registryd --help"));
   }

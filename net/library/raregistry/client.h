@@ -43,10 +43,11 @@
 // `[balance = 0](raregistry::Message message) mutable { ... }`.
 //
 // An object whose callbacks use `this` calls CancelAndWait on its Held, View,
-// Subscription or ActorHost first in its destructor. After the result true, no
-// callback of that handle is running or will run. If the call would wait for
-// itself, directly or through a cycle of such calls, it only cancels and
-// returns false. The caller must hold no mutex that the callbacks take.
+// MonitorHandle, Subscription or ActorHost first in its destructor. After the
+// result true, no callback of that handle is running or will run. If the call
+// would wait for itself, directly or through a cycle of such calls, it only
+// cancels and returns false. The caller must hold no mutex that the callbacks
+// take.
 //
 // Include only this header. values.h defines Value, Registration, Error and
 // Result, and server.h defines the arguments of Start and Standby.
@@ -199,6 +200,28 @@ class [[nodiscard]] View {
   std::shared_ptr<internal::View> view_;
 };
 
+// Monitors a registration for as long as this object exists.
+class [[nodiscard]] MonitorHandle {
+ public:
+  // Monitors nothing. `x = {}` cancels the monitor of x.
+  MonitorHandle() noexcept = default;
+  MonitorHandle(MonitorHandle&&) noexcept = default;
+  MonitorHandle& operator=(MonitorHandle&&) noexcept = default;
+  // Cancels the monitor, but does not wait for a running callback.
+  ~MonitorHandle() = default;
+
+  // Cancels the monitor, and waits until its callback has been destroyed. The
+  // top of this file gives the rules.
+  bool CancelAndWait();
+
+ private:
+  friend class UniqueRegistry;
+  explicit MonitorHandle(std::shared_ptr<internal::View> view) noexcept
+      : view_(std::move(view)) {}
+
+  std::shared_ptr<internal::View> view_;
+};
+
 // A registry in which each key has at most one holder.
 class UniqueRegistry {
  public:
@@ -284,10 +307,13 @@ class UniqueRegistry {
   // that changes may be missing.
   View Watch(std::string_view prefix,
              std::function<void(const Change&)> each) const;
-  // Calls `ended` once, when this registration is removed. If it has been
-  // removed already, `ended` is called immediately, and the reason may be
-  // kUnknown. A monitor cannot be canceled, so an object that may be destroyed
-  // before the Client should use Watch.
+  // Calls `ended` once, when this registration is removed, unless the monitor
+  // is canceled first. If the registration has been removed already, `ended` is
+  // called immediately, and the reason may be kUnknown.
+  MonitorHandle StartMonitor(const Registration& registration,
+                             std::function<void(const Change&)> ended) const;
+  // Like StartMonitor, but the monitor runs until `ended` is called or the
+  // Client is destroyed.
   void Monitor(const Registration& registration,
                std::function<void(const Change&)> ended) const;
   // Runs one instance of `server` in the cluster. Fails if the name is taken.
@@ -362,6 +388,9 @@ class DuplicateRegistry {
   // the last value. There is one exception: if an Update replaced
   // `registration` before this call and the node no longer remembers that
   // change, `ended` is called with kUnknown.
+  MonitorHandle StartMonitor(const Registration& registration,
+                             std::function<void(const Change&)> ended) const;
+  // Like StartMonitor, but without a handle.
   void Monitor(const Registration& registration,
                std::function<void(const Change&)> ended) const;
   // Returns the number of holders of exactly this key. If their values exceed
@@ -496,7 +525,9 @@ struct Options {
 // through the parent's Client fail with kUnavailable too.
 // UniqueRegistry::client_closed tells these cases from an outage. If a
 // destroyed Client's callbacks restart an asynchronous operation 100 times in a
-// row, the operation fails with kInvalid.
+// row, the operation fails with kInvalid. After 500 nested restarts, the
+// library destroys the callback without calling it, and says so on standard
+// error.
 class Client {
  public:
   // Does not wait for the cluster, and cannot fail.

@@ -136,6 +136,14 @@ void MonitorHolder(Registry* registry, std::string_view key, Data value,
                    std::string_view program,
                    void (*ended)(void*, const Answer*),
                    std::shared_ptr<void> context) noexcept;
+// Like MonitorHolder, but the result, which may be nullptr, cancels the monitor
+// when it is passed to CancelAndWait or EndMonitor.
+View* StartMonitor(Registry* registry, std::string_view key, Data value,
+                   uint64_t token, uint64_t revision, std::string_view machine,
+                   std::string_view program,
+                   void (*ended)(void*, const Answer*),
+                   std::shared_ptr<void> context) noexcept;
+void EndMonitor(View* view) noexcept;
 void EndWatch(View* view) noexcept;
 bool CancelAndWait(View* view) noexcept;
 // Returns the registrations whose keys begin with `key`, or equal `key` if

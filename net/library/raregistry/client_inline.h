@@ -295,6 +295,21 @@ inline void UniqueRegistry::Monitor(
       registration.revision, registration.machine, registration.program,
       &internal::TellEach, std::make_shared<internal::Each>(std::move(ended)));
 }
+inline MonitorHandle UniqueRegistry::StartMonitor(
+    const Registration& registration,
+    std::function<void(const Change&)> ended) const {
+  if (!ended) return {};
+  const std::string text = registration.value.text();
+  internal::View* const view = internal::StartMonitor(
+      registry_.get(), registration.key,
+      internal::ToData(registration.value, text), registration.token,
+      registration.revision, registration.machine, registration.program,
+      &internal::TellEach, std::make_shared<internal::Each>(std::move(ended)));
+  return MonitorHandle({view, &internal::EndMonitor});
+}
+inline bool MonitorHandle::CancelAndWait() {
+  return internal::CancelAndWait(view_.get());
+}
 inline std::vector<Registration> View::List(std::string_view prefix) const {
   return internal::AllOf(
       internal::Own(internal::Seen(view_.get(), prefix, /*exact=*/false)));

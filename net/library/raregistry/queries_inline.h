@@ -136,6 +136,11 @@ inline void DuplicateRegistry::Monitor(
   // The library tells the two kinds apart by the registry that it was given.
   UniqueRegistry(registry_).Monitor(registration, std::move(ended));
 }
+inline MonitorHandle DuplicateRegistry::StartMonitor(
+    const Registration& registration,
+    std::function<void(const Change&)> ended) const {
+  return UniqueRegistry(registry_).StartMonitor(registration, std::move(ended));
+}
 inline Result<size_t> DuplicateRegistry::Count(std::string_view key) const {
   return internal::ToCount(internal::CountKey(registry_.get(), key));
 }

@@ -1,0 +1,77 @@
+#include "net/config/variables.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <optional>
+#include <string_view>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "registry/text/parse.h"
+
+namespace raregistry::net {
+namespace {
+
+constexpr std::string_view kPrefix = "RAREGISTRY_";
+
+// For a service named raregistry or raregistry-X, Kubernetes sets the variables
+// RAREGISTRY[_X]_SERVICE_HOST, ..._SERVICE_PORT[_NAME] and ..._PORT[_...].
+bool IsOfKubernetes(const std::string& name) {
+  return name.ends_with("_SERVICE_HOST") ||
+         (name + '_').find("_PORT_") != std::string::npos;
+}
+
+}  // namespace
+
+Environment ReadEnvironment() {
+  Environment environment;
+  for (char** entry = environ; entry != nullptr && *entry != nullptr; ++entry) {
+    const std::string_view text = *entry;
+    const size_t equals = text.find('=');
+    if (text.starts_with(kPrefix) && equals < text.size() - 1) {
+      environment.emplace(text.substr(0, equals), text.substr(equals + 1));
+    }
+  }
+  return environment;
+}
+
+std::vector<std::string> ClientVariables() {
+  return {"RAREGISTRY_CLUSTER",       "RAREGISTRY_ENDPOINTS",
+          "RAREGISTRY_LISTEN",        "RAREGISTRY_MACHINE",
+          "RAREGISTRY_MUTUAL_TLS",    "RAREGISTRY_PLAINTEXT",
+          "RAREGISTRY_PROGRAM",       "RAREGISTRY_RELAYED_CALLS",
+          "RAREGISTRY_SECRET",        "RAREGISTRY_SECRET_FILE",
+          "RAREGISTRY_TAKE_MESSAGES", "RAREGISTRY_TLS"};
+}
+
+std::vector<std::string> WarningsOfVariables(
+    const Environment& environment, const std::vector<std::string>& read) {
+  // The prefix must not count toward the length that Closest tolerates.
+  std::vector<std::string> endings;
+  for (const std::string& name : read) {
+    endings.push_back(name.substr(kPrefix.size()));
+  }
+  std::vector<std::string> warnings;
+  for (const auto& [name, value] : environment) {
+    if (std::ranges::count(read, name) > 0 || IsOfKubernetes(name)) continue;
+    const std::optional<std::string> meant = registry::Closest(
+        absl::AsciiStrToUpper(name.substr(kPrefix.size())), endings);
+    if (!meant.has_value()) continue;
+    warnings.push_back(absl::StrCat(
+        "the environment variable \"", absl::CEscape(name),
+        "\" is not a setting and is ignored; did you mean RAREGISTRY_", *meant,
+        "?"));
+  }
+  return warnings;
+}
+
+void WarnOfVariables(const char* prefix, const std::vector<std::string>& read) {
+  for (const std::string& text : WarningsOfVariables(ReadEnvironment(), read)) {
+    std::fprintf(stderr, "%s%s\n", prefix, text.c_str());
+  }
+}
+
+}  // namespace raregistry::net
