@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "net/config/variables.h"
 #include "net/library/closed_completion.h"
 #include "net/library/core.h"
 #include "net/library/handles.h"
@@ -162,6 +163,8 @@ void SetReport(Settings* settings, void (*report)(void*, const Answer*),
 // --------------------------------------------------------- clients, registries
 
 Client* Open(Settings* settings) noexcept {
+  // A program may take each call of Options::report for the loss of a name.
+  net::WarnOfVariables("raregistry: ", net::ClientVariables());
   const std::unique_ptr<Settings> taken(settings);
   return new Client{std::make_shared<Core>(std::move(*taken))};
 }

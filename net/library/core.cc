@@ -11,7 +11,6 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "net/config/variables.h"
 #include "net/library/closed_completion.h"
 #include "net/library/endpoints.h"
 #include "net/library/guarded.h"
@@ -47,8 +46,6 @@ constexpr auto kPatience = std::chrono::seconds(1);
 
 Core::Core(Settings settings)
     : settings_(std::move(settings)), forks_(ForksSoFar()) {
-  // A program may take each call of Options::report for the loss of a name.
-  net::WarnOfVariables("raregistry: ", net::ClientVariables());
   if (const std::string why = net::WhyProtobufIsUnusable(); !why.empty()) {
     invalid_ = Problem(Code::kInvalid, "The Client cannot start: " + why + ".");
     return;
