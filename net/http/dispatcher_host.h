@@ -22,11 +22,13 @@ class DispatcherHost : private registry::RequestEntropy {
   // The pointers outlive this. `wake` is called when NextDeadline has become
   // earlier during a turn of `clients`.
   DispatcherHost(HttpConnections* connections, HttpClients* clients,
-                 NodeHealth* metrics, std::function<void()> wake)
+                 NodeHealth* metrics, bool lease_only,
+                 std::function<void()> wake)
       : connections_(connections),
         clients_(clients),
         metrics_(metrics),
-        wake_(std::move(wake)) {}
+        wake_(std::move(wake)),
+        dispatcher_(this, lease_only) {}
 
   // See RequestDispatcher.
   void SetClusterVersion(raft::Version version);
@@ -58,7 +60,7 @@ class DispatcherHost : private registry::RequestEntropy {
   HttpClients* const clients_;
   NodeHealth* const metrics_;
   const std::function<void()> wake_;
-  registry::RequestDispatcher dispatcher_{this};
+  registry::RequestDispatcher dispatcher_;
   // The metrics label of each request that has no response yet.
   std::map<registry::HttpRequestId, RequestKind> kinds_;
   bool performing_ = false;

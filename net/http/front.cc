@@ -114,7 +114,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
         survey_(&loop_, &self_, options.access.to_members),
         connections_(&transport_, this, options.node, &ids_,
                      options.connections_max),
-        dispatcher_(&connections_, &clients_, &self_,
+        dispatcher_(&connections_, &clients_, &self_, options.lease_only,
                     [this] { transport_.Wake(); }),
         subscriptions_(&connections_, &clients_, &calls_, &self_,
                        [this] { transport_.Wake(); }) {}

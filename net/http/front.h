@@ -45,6 +45,7 @@ struct HttpFrontOptions {
   size_t connections_max = 10'000;
   size_t descriptor_max = SIZE_MAX;  // see TcpOptions
   raft::ClusterId cluster = {};      // 0: unknown until the first Tell
+  bool lease_only = false;           // see RequestDispatcher
 };
 
 class HttpFront {

@@ -84,6 +84,7 @@ struct ActorSessions {
   std::array<raft::Time, 3> valid_until = {};
   raft::FoundingId founding;
   uint32_t pipeline = 1;  // see Client::pipeline
+  bool may_evict = true;  // see Client::releases_early
   bool operator==(const ActorSessions&) const = default;
 };
 // Where this program accepts calls or, if `address` is empty, why it cannot.

@@ -477,6 +477,18 @@ TEST_F(ActorsTest, EvictionNeedsAnEarlierAnswerAndProofOfAbsence) {
   }
 }
 
+TEST_F(ActorsTest, AnEvictionWaitsUntilTheLeaderAllowsIt) {
+  Eviction eviction;
+  eviction.Monitor({{"peer", {SessionId(8), 1}, "a"}}, &env_);
+  eviction.OnLink(HostOpened{"a", "peer"}, &env_);
+  for (const bool allowed : {false, true}) {
+    env_.sessions.may_evict = allowed;
+    eviction.OnLink(HostClosed{.address = "a", .refused = true}, &env_);
+    EXPECT_EQ(Take<ClusterRequest>().size(), allowed ? 1u : 0u);
+    EXPECT_EQ(eviction.NextDeadline() == raft::Time::Never(), allowed);
+  }
+}
+
 TEST_F(ActorsTest, AnEvictionIsRepeatedAfterEveryTransientFailure) {
   for (const Error error : {Error::kUnavailable, Error::kOutcomeUnknown,
                             Error::kPermissionDenied, Error::kOk}) {

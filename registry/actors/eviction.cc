@@ -60,7 +60,7 @@ void Eviction::OnLink(const HostClosed& event, ActorEnvironment* env) {
 
 // The first redial can reach a dying process whose listener is not closed yet.
 void Eviction::OnFailure(Peer* peer, bool absent, ActorEnvironment* env) {
-  if (absent && peer->has_answered) {
+  if (absent && peer->has_answered && env->sessions.may_evict) {
     peer->due = raft::Time::Never();
     env->Write({RequestTag::Purpose::kEvict, peer->session.value()},
                kHostSession, EndSession{peer->session},

@@ -4,7 +4,8 @@
 // A host counts as dead only if it has once answered at its address, and TCP
 // now refuses that address or another program answers there. Timeouts and TLS
 // errors prove nothing. A wrong eviction is safe, because the token fences the
-// host.
+// host. It does give the actors' names two living holders for a moment, so no
+// host evicts while the leader has NodeConfig::lease_only.
 #ifndef RAREGISTRY_REGISTRY_ACTORS_EVICTION_H_
 #define RAREGISTRY_REGISTRY_ACTORS_EVICTION_H_
 

@@ -83,6 +83,9 @@ class Client {
   bool learns_of_removals(size_t which) const {
     return sessions_[which].learns_of_removals;
   }
+  // Whether the leader that last renewed a session takes a closed connection
+  // for a sign of death. False until a leader has renewed a session.
+  bool releases_early() const { return releases_early_; }
   // By this factor, a program at a distance keeps more requests in flight.
   uint32_t pipeline() const {
     return options_.is_program ? round_trip_.pipeline() : 1;
@@ -399,6 +402,7 @@ class Client {
   std::vector<LaneState> lanes_;  // by Lane
   LeaderCheck check_;
   RoundTrip round_trip_;
+  bool releases_early_ = false;
   raft::Time bypass_at_;          // the earliest time for BypassResponses
   raft::Time congested_until_;    // a response has been arriving slowly
   raft::Time slow_calls_until_;   // likewise, a call between programs

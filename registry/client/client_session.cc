@@ -201,6 +201,7 @@ void Client::OnKeepAliveResponse(const KeepAliveAttempt& attempt,
     const auto* reply = std::get_if<KeepAliveReply>(&response.body);
     session->learns_of_removals =
         reply != nullptr && reply->removals.has_value();
+    releases_early_ = reply != nullptr && !reply->lease_only;
     if (!session->learns_of_removals) return;
     const Removals& removals = *reply->removals;
     session->removals_known = removals.through;

@@ -147,6 +147,14 @@ void RequestDispatcher::Finish(HttpRequestId id, ExchangeEnd end,
   Request& request = finished.mapped();
   SetWake(id, &request, raft::Time::Never());
   if (request.call.has_value()) request_of_call_.erase(*request.call);
+  if (lease_only_ && end != ExchangeEnd::kResponded &&
+      request.exchange->holds()) {
+    // A proxy may have closed the connection of a client that still relies on
+    // its name. Before the response, nobody can rely on an unnamed session, and
+    // the client's retry should not have to wait for that session's lease.
+    if (request.streaming) return;
+    end = ExchangeEnd::kConnectionLost;
+  }
   if (auto cleanup = request.exchange->CleanupAfter(end)) {
     const raft::Time due = now + cleanup->delay;
     due_cleanups_.emplace(

@@ -84,8 +84,10 @@ using DispatcherEffect =
 // them ignore a request that is finished. Times never decrease.
 class RequestDispatcher {
  public:
-  // `entropy` outlives the dispatcher.
-  explicit RequestDispatcher(RequestEntropy* entropy) : entropy_(entropy) {}
+  // `entropy` outlives the dispatcher. With `lease_only`, what a `hold` has got
+  // outlasts its connection until the lease expires.
+  explicit RequestDispatcher(RequestEntropy* entropy, bool lease_only = false)
+      : entropy_(entropy), lease_only_(lease_only) {}
 
   // The cluster version that this node has applied. It may lag.
   void SetClusterVersion(raft::Version version) {
@@ -145,6 +147,7 @@ class RequestDispatcher {
                           raft::Duration timeout);
 
   RequestEntropy* const entropy_;
+  const bool lease_only_;
   NodeKnowledge knowledge_;
   std::map<HttpRequestId, Request> requests_;
   std::map<ClusterCallId, HttpRequestId> request_of_call_;

@@ -27,12 +27,13 @@ class TwoNodes : private RequestEntropy {
     std::optional<raft::Duration> silence_max;
   };
 
-  explicit TwoNodes(raft::Version version = raft::kNewestVersion) {
+  explicit TwoNodes(raft::Version version = raft::kNewestVersion,
+                    bool lease_only = false) {
     state_.Apply(raft::Entry{.index = Revision(1),
                              .kind = raft::EntryKind::kVersion,
                              .payload = raft::Bytes(EncodeVersion(version))});
     for (size_t i = 0; i < 2; ++i) {
-      nodes_.emplace_back(static_cast<RequestEntropy*>(this))
+      nodes_.emplace_back(static_cast<RequestEntropy*>(this), lease_only)
           .SetClusterVersion(version);
     }
     session_ = Apply({.operation = OpenSession{"both-nodes", {}}}).session;
@@ -262,6 +263,38 @@ TEST(WritesTest, OnlyFinEndsANamedSession) {
   EXPECT_EQ(cluster.sessions(), 1u);
   cluster.RunWaits(1'000);
   EXPECT_EQ(cluster.sessions(), 0u);
+}
+
+TEST(WritesTest, WithLeaseOnlyAHoldOutlivesItsConnection) {
+  for (const auto close : {&TwoNodes::HalfClose, &TwoNodes::Reset}) {
+    for (const std::string query :
+         {"", "&session=bob-session", "&session=bob-session&grace=1s",
+          "&session=bob-session&process=1"}) {
+      SCOPED_TRACE(query);
+      TwoNodes cluster(raft::kNewestVersion, /*lease_only=*/true);
+      Prepare(&cluster);
+      (cluster.*close)(cluster.Start("PUT", "names/locks/other?hold" + query));
+      const uint64_t renewals = cluster.renewals();
+      cluster.RunWaits(5'000);
+      const std::vector<Registration> held = cluster.Holders("locks", "other");
+      ASSERT_EQ(held.size(), 1u);
+      EXPECT_EQ(cluster.renewals(), renewals);
+      cluster.Ask("DELETE",
+                  absl::StrCat("sessions/", held[0].pid.session.value()));
+      EXPECT_TRUE(cluster.Holders("locks", "other").empty());
+    }
+  }
+}
+
+TEST(WritesTest, WithLeaseOnlyAClosedWaitEndsOnlyAnUnnamedSession) {
+  TwoNodes cluster(raft::kNewestVersion, /*lease_only=*/true);
+  Prepare(&cluster);
+  const uint64_t sessions = cluster.sessions();
+  cluster.HalfClose(cluster.Start("PUT", "names/locks/job?hold&wait=20s"));
+  EXPECT_EQ(cluster.sessions(), sessions);
+  cluster.Ask("PUT", "names/locks/other?session=bob-session");
+  cluster.HalfClose(cluster.Start("PUT", With(kLockOfBob, "&hold&wait=20s")));
+  EXPECT_EQ(cluster.Holders("locks", "other").size(), 1u);
 }
 
 TEST(WritesTest, HoldOfAProcessReleasesOnlyThatProcess) {

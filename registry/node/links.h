@@ -15,8 +15,8 @@
 //   - The grace period was received on it in the current term. Otherwise a new
 //     leader would treat all idle clients that have not contacted it yet as
 //     dead.
-// In every other case the lease decides. Only the end of the session is
-// replicated.
+// In every other case, and always with NodeConfig::lease_only, the lease
+// decides. Only the end of the session is replicated.
 //
 // The kernel of a killed client resets a connection that has unread responses.
 // A busy program therefore repeats its keep-alives on a newer connection. By

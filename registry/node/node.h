@@ -134,6 +134,7 @@ class Node {
   // Observers, for status, checkers and tests.
   const raft::Raft& raft() const { return raft_; }
   raft::Behavior behavior() const { return config_.raft.behavior; }
+  bool lease_only() const { return config_.lease_only; }
   const StateMachine& state() const { return state_; }
   const Leases& leases() const { return leases_; }
   const History& history() const { return watches_.history(); }
@@ -310,7 +311,8 @@ class Node {
   void ProposeOwn(Operation operation);
   // Whether it may end sessions whose clients are gone.
   bool ClosesSessions() const {
-    return leases_.leading() && state_.version() >= CloseSessions::kSince;
+    return leases_.leading() && state_.version() >= CloseSessions::kSince &&
+           !lease_only();
   }
   raft::Time KeepAliveRoundAt(const KeepAliveRequest& body) const;
   void OnKeepAlive(ConnectionId connection, uint64_t request,

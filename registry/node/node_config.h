@@ -159,6 +159,10 @@ struct NodeConfig {
   // The longest lease that this node, as leader, lets a client ask for. Not
   // part of what an entry means: members may differ in it.
   raft::Duration session_ttl_max = kTtlMax;
+  // A closed or refused connection proves nothing, because a proxy may be the
+  // cause. As leader, this node then ignores Links and EndedLives, and tells
+  // hosts not to evict. Members may differ in it.
+  bool lease_only = false;
   uint64_t memory = 0;       // as MemberMemory has it, of this node
   uint64_t wal_records = 0;  // on the disk at the start; at least one per sync
   Limits limits;

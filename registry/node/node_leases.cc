@@ -188,6 +188,7 @@ void Node::AnswerKeepAlive(const WaitingRead& read, const KeepAlive& keep_alive,
     reply.removals = removals_.After(session, keep_alive.removed_after);
     budget_.Spend(Job::kReads, kStepWork * reply.removals->processes.size());
   }
+  reply.lease_only = lease_only();
   Answer(read.connection, read.request, std::move(reply), effects);
 }
 

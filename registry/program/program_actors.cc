@@ -53,7 +53,8 @@ void Program::ToActors(ActorEvent&& event, ProgramEffects* effects) {
 void Program::SeeActorSessions(ProgramEffects* effects) {
   if (listens_ && address_.empty()) AskToListen(effects);
   ActorSessions sessions{.founding = client_.founding(),
-                         .pipeline = client_.pipeline()};
+                         .pipeline = client_.pipeline(),
+                         .may_evict = client_.releases_early()};
   for (uint32_t which = 0; which < wanted_.size(); ++which) {
     if (!wanted_[which]) continue;
     sessions.ids[which] = client_.session(which);

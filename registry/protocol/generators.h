@@ -470,7 +470,8 @@ inline ClientResponse DrawOf(Tag<ClientResponse>) {
       response.body = Draw<ReadReply>();
       break;
     case 3:
-      response.body = KeepAliveReply{.error = Draw<Error>()};
+      response.body =
+          KeepAliveReply{.error = Draw<Error>(), .lease_only = DrawBool()};
       break;
     case 4:
       response.body = TransferReply{.leader = Draw<raft::NodeId>()};

@@ -225,11 +225,13 @@ struct KeepAliveReply {
   static constexpr std::string_view kName = "KeepAliveReply";
   Error error = Error::kOk;  // or kSessionExpired
   std::optional<Removals> removals = {};  // never from a release before 1.5
+  bool lease_only = false;  // of the leader; see NodeConfig::lease_only
   bool operator==(const KeepAliveReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {
     f("error", error);
     if (removals.has_value()) f("removals", removals);
+    if (lease_only) f("lease_only", lease_only);
   }
 };
 struct MemberStatus {

@@ -163,6 +163,7 @@ TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
   header.set_heartbeat(options.heartbeat.value());
   header.set_election(options.election.value());
   header.set_session_ttl_max(options.session_ttl_max.value());
+  header.set_lease_only(options.lease_only);
   header.set_seed(options.seed);
   header.set_boot(options.boot);
   header.set_room_retry(options.room_retry.value());
@@ -232,6 +233,7 @@ NodeConfig MakeNodeConfig(const ReplicaOptions& options,
                            .behavior = options.behavior},
       .cluster = identity.cluster,
       .session_ttl_max = options.session_ttl_max,
+      .lease_only = options.lease_only,
       .memory = options.memory,
       .wal_records = recovered.records,
       .limits = options.limits,

@@ -42,6 +42,7 @@ struct ReplicaOptions {
   raft::Duration heartbeat = raft::Millis(50);
   raft::Duration election = raft::Millis(300);
   raft::Duration session_ttl_max = kTtlMax;  // see NodeConfig
+  bool lease_only = false;                   // likewise
   // The time between retries on a full disk. It is capped at two election
   // timeouts, because the cluster may need this node as soon as space is free.
   raft::Duration room_retry = raft::Millis(1000);

@@ -336,8 +336,8 @@ void Map(Io& io, Ref<Io, Removals> removals) {
 
 template <typename Io>
 void Map(Io& io, Ref<Io, KeepAliveReply> reply) {
-  auto& [error, removals] = reply;
-  FieldsFromOne(io, error, removals);
+  auto& [error, removals, lease_only] = reply;
+  FieldsFromOne(io, error, removals, lease_only);
   io.Require(IsKnown(error));
 }
 

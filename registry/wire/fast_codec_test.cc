@@ -130,8 +130,9 @@ RC_GTEST_PROP(FastCodec, HandlesFrequentResponses, (uint64_t id)) {
   const Removals removals{Draw<Revision>(),
                           std::vector<uint64_t>(id % 20, id / 20),
                           testing::DrawBool()};
-  ExpectFast(ClientResponse{id, KeepAliveReply{Draw<Error>(), removals},
-                            raft::Term(id % 3)});
+  ExpectFast(
+      ClientResponse{id, KeepAliveReply{Draw<Error>(), removals, id % 2 == 0},
+                     raft::Term(id % 3)});
 }
 
 TEST(FastCodec, RevealsNoFieldToAnEarlierClusterVersion) {

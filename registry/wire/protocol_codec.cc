@@ -122,6 +122,7 @@ bool FromWire(const wire::KeepAlive& in, KeepAliveRequest* out) {
 }
 
 bool FromWire(const wire::KeepAliveReply& in, KeepAliveReply* out) {
+  out->lease_only = in.lease_only();
   if (in.has_removals()) {
     const wire::Removals& told = in.removals();
     out->removals = Removals{Revision(told.through()),
@@ -219,6 +220,7 @@ void ToWire(const ReadReply& in, wire::ClientResponse* out) {
 }
 void ToWire(const KeepAliveReply& in, wire::ClientResponse* out) {
   out->mutable_keep_alive()->set_error(static_cast<uint32_t>(in.error));
+  out->mutable_keep_alive()->set_lease_only(in.lease_only);
   if (!in.removals.has_value()) return;
   wire::Removals* removals = out->mutable_keep_alive()->mutable_removals();
   removals->set_through(in.removals->through.value());

@@ -27,9 +27,10 @@ inline constexpr size_t kNobodyLeads = SIZE_MAX;
 class NodeHarness {
  public:
   // Without `versions` the cluster stays at the first one.
+  // Bit i of `lease_only` sets that option of node i.
   explicit NodeHarness(size_t size, const Limits& limits = {},
                        raft::Versions versions = {},
-                       raft::Behavior behavior = {}) {
+                       raft::Behavior behavior = {}, uint32_t lease_only = 0) {
     NodeConfig& config = config_;
     config.raft.behavior = behavior;
     config.raft.versions = versions;
@@ -45,6 +46,7 @@ class NodeHarness {
     config.raft.boot = 1;
     for (size_t i = 0; i < size; ++i) {
       config.raft.self = Id(i);
+      config.lease_only = (lease_only >> i & 1) != 0;
       nodes_.emplace_back(config, raft::Restored{}, now_);
       disks_.emplace_back();
     }

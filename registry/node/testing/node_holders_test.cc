@@ -99,6 +99,51 @@ TEST_F(EndedLifeTest, AKeepAliveBeforeTheLeadersFirstEntryCounts) {
   EXPECT_TRUE(IsOpen(next, killed_));
 }
 
+// As during a rolling restart, only one node has the setting. It takes over
+// sessions that have stated their grace period to another leader.
+TEST(LeaseOnlyTest, TheSettingOfTheLeaderDecides) {
+  NodeHarness world(3, {}, raft::kNewestVersions, {}, /*lease_only=*/0b010);
+  world.Run(raft::Millis(500));
+  const auto lead = [&](size_t node) {
+    world.Step(world.Leader(), raft::TransferLeadership{NodeHarness::Id(node)});
+    world.Run(raft::Millis(500));
+    ASSERT_EQ(world.Leader(), node);
+  };
+  const auto open = [&](const std::string& nonce) {
+    return world.Do(0, {.operation = OpenSession{nonce, raft::Millis(10'000)}})
+        .session;
+  };
+  const auto renew = [&](size_t node, SessionId session) {
+    const uint64_t id = world.Ask(
+        node, KeepAliveRequest{.session = session, .grace = raft::Duration(0)});
+    world.Run(raft::Millis(100));
+    return world.As<KeepAliveReply>(id);
+  };
+  const auto lose_connections = [&](size_t node) {
+    world.Step(node, ClientClosed{ConnectionId(9), /*ended=*/true});
+    world.Step(node, PeerLife{"life", /*ended=*/true});
+    world.Run(raft::Millis(1'000));
+    return world.node(node).state().session_count();
+  };
+  lead(0);
+  const SessionId connected = open("connected-nonce");
+  open(WithLife("embedded-nonce", "life"));
+  const SessionId unwanted = open("unwanted-nonce");
+  EXPECT_FALSE(renew(0, connected).lease_only);
+
+  lead(1);
+  EXPECT_TRUE(renew(1, connected).lease_only);
+  EXPECT_EQ(lose_connections(1), 3U);
+  const CommandReply ended = world.Do(1, {.session = connected,
+                                          .sequence = Sequence(1),
+                                          .operation = EndSession{unwanted}});
+  EXPECT_EQ(ended.error, Error::kOk);
+
+  lead(2);
+  EXPECT_FALSE(renew(2, connected).lease_only);
+  EXPECT_EQ(lose_connections(2), 0U);
+}
+
 TEST(RemovalLogTest, OnlyASessionWhoseRemovalsAreForgottenMustCheckEverything) {
   StateMachine state;
   state.TellChanges();

@@ -50,6 +50,7 @@ RESTARTED = {
     "heartbeat_ms": "40",
     "election_ms": "400",
     "session_ttl_ms": "100000",
+    "name_release": "lease",
     "snapshot_mib": "32",
     "past_hours": "1",
     "past_mib": "64",

@@ -158,7 +158,7 @@ class Promises:
         with self.assertRaises((http.client.IncompleteRead, ConnectionError)):
             response.read()
 
-    def test_a_restart_frees_a_hold_but_not_a_renewed_session(self):
+    def test_by_default_a_restart_frees_a_hold_but_not_a_renewed_session(self):
         proxy, session = self.proxy(), f"session-{self.key}"
         lock = f"{self.path}-lock"
         self.assertEqual(proxy.ask("PUT", f"{lock}?session={session}&ttl=600s")[0], 200)
@@ -168,6 +168,18 @@ class Promises:
         proxy.start()
         self.assertEqual(proxy.ask("PUT", f"sessions/{session}")[0], 200)
         self.assertEqual(proxy.ask("GET", lock)[0], 200)
+
+    def test_with_name_release_lease_a_hold_outlives_the_proxy(self):
+        own = Cluster(REGISTRYD, REGISTRYCTL, "name_release = lease\n", size=1)
+        self.addCleanup(own.close)
+        until(lambda: own.ask("PUT", "registries/names?kind=unique")[0] == 200)
+        proxy = self.proxy([own.http["1"]] * 3)
+        link = proxy.send("PUT", f"{self.path}?hold&ttl=3s")
+        self.addCleanup(link.close)
+        revision = json.loads(link.getresponse().readline())["registration"]["revision"]
+        proxy.stop()
+        _, found = own.ask("GET", f"changes/names/{self.key}?after={revision}")
+        self.assertEqual([one["reason"] for one in found["changes"]], ["lease_ran_out"])
 
     def test_the_longest_wait_is_not_cut_short(self):
         proxy = self.proxy(speedup=SPEEDUP)
