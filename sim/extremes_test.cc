@@ -32,6 +32,8 @@ NameSet OptionsThatNoSeedSets() {
       "self",
       // Only labels a recording.
       "release",
+      // Every seed of the world `proxies` sets it, and no other seed.
+      "lease_only",
       // Only replays of releases before 1.5 read it.
       "limits.freed_per_turn",
       // Only the scenario output_reserve fits it to small queues.
@@ -63,11 +65,11 @@ VISIT_OPTIONS(raft::storage::StorageOptions, segment_bytes, block_bytes,
               zero_ahead_bytes, understands)
 VISIT_OPTIONS(registry::ReplicaOptions, data_dir, self, members, listed, absent,
               founding_wait, peer_address, cluster, heartbeat, election,
-              session_ttl_max, room_retry, versions, seed, boot, storage,
-              raft_limits, limits, peer_queue_bytes_max, client_queue_bytes_max,
-              all_client_queues_bytes_max, clients_max, clients_max_text, life,
-              dial_backoff_min, dial_backoff_max, handshake, frame_timeout,
-              memory, release, behavior)
+              session_ttl_max, lease_only, room_retry, versions, seed, boot,
+              storage, raft_limits, limits, peer_queue_bytes_max,
+              client_queue_bytes_max, all_client_queues_bytes_max, clients_max,
+              clients_max_text, life, dial_backoff_min, dial_backoff_max,
+              handshake, frame_timeout, memory, release, behavior)
 #undef VISIT_OPTIONS
 
 using OptionDigests = std::map<std::string, uint64_t>;

@@ -210,6 +210,8 @@ TEST(SimulationTest, EveryFaultAloneIsSurvived) {
       Depose{leader, 300'000},
       Isolate{.victim = leader, .length_us = 900'000},
       SidecarRestart{leader, 900'000},
+      // Without `lease_only`, a closed connection would end the session.
+      ProxyRestart{.spared = UINT32_MAX, .length_us = 900'000},
       Topology{leader, CutsOf(Shape::kChain, 3, &draws),
                SimNetwork::Block::kLose, 900'000},
       Flap{leader, Way::kOut, SimNetwork::Block::kHold, 300'000, 100'000,

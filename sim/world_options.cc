@@ -31,6 +31,7 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
   options.releases = config.releases;
   options.distant = config.distance.round_trip_us > 0;
   options.lead_after_snapshot = config.lead_after_snapshot;
+  options.lease_only = config.lease_only;
   if (config.leader.has_value()) options.first_leader = config.leader->node;
   options.storage.segment_bytes = config.segment_bytes;
   if (!scenario.workloads.empty()) options.spare = SpareProcess(scenario) + 1;

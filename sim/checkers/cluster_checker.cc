@@ -293,10 +293,15 @@ void ClusterChecker::OnEvent(uint32_t node, std::optional<Term> leads_in,
     deposed_answers_.OnRequest(node, *received);
     watches_.OnRequest(node, *received);
   } else if (const auto* closed = std::get_if<registry::ClientClosed>(&event)) {
-    if (closed->ended) grace_.OnEnded(node, closed->connection);
+    // With `lease_only`, no evidence justifies the end of a session as closed.
+    if (closed->ended && !stepped.lease_only()) {
+      grace_.OnEnded(node, closed->connection);
+    }
     watches_.OnClosed(node, closed->connection);
   } else if (const auto* peer = std::get_if<registry::PeerLife>(&event)) {
-    if (peer->ended) grace_.OnPeerKilled(node, peer->life, stepped.behavior());
+    if (peer->ended && !stepped.lease_only()) {
+      grace_.OnPeerKilled(node, peer->life, stepped.behavior());
+    }
   }
 }
 

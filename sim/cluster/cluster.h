@@ -120,6 +120,7 @@ struct ClusterOptions {
   raft::Versions old_versions = {};  // of `old_release`
   bool distant = false;              // the nodes are far apart
   bool lead_after_snapshot = false;  // see WorldConfig
+  bool lease_only = false;           // likewise
   bool meters = false;               // for `registryctl top`
   std::vector<raft::Release> releases;  // see WorldConfig
   std::optional<uint32_t> first_leader;

@@ -72,10 +72,9 @@ void FaultInjector::OnEvent(const SimEvent& event) {
 
 Strike FaultInjector::Aim(size_t fault) const {
   const Fault& planned = plan_.at(fault);
-  const uint32_t clients =
-      links_end_ > 0 && std::holds_alternative<ClientCut>(planned)
-          ? links_end_ - cluster_->size()
-          : workload_->clients();
+  const uint32_t clients = links_end_ > 0 && MayHitPrograms(planned)
+                               ? links_end_ - cluster_->size()
+                               : workload_->clients();
   return {fault, cluster_->leader(), WhyRedirected(planned, cluster_, clients)};
 }
 

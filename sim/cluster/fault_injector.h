@@ -27,8 +27,8 @@ class FaultInjector {
                 Scheduler* scheduler, SimNetwork* network, Cluster* cluster,
                 Workload* workload, OperatorClients* operators);
 
-  // Call this before Start. Weather and ClientCut then also hit the processes
-  // below `end`.
+  // Call this before Start. Weather, ClientCut and ProxyRestart then also hit
+  // the processes below `end`.
   void SetLinksUpTo(Process end) { links_end_ = end; }
   // Schedules the plan's faults (not its healing). `processes` counts the nodes
   // and all clients.
@@ -148,6 +148,7 @@ class FaultInjector {
   void Do(const CloneNode& fault);
   void Do(const Isolate& fault);
   void Do(const SidecarRestart& fault);
+  void Do(const ProxyRestart& fault);
   void Do(const LoseCluster&) {}  // The driver passes it to its operator.
   void Do(const TransferLeader& one) { operators_->Request(one, Withholder()); }
   void Do(const Reconfigure& one) { operators_->Request(one, Withholder()); }
@@ -184,6 +185,7 @@ class FaultInjector {
   uint64_t loop_crashes_ = 0;
   uint64_t left_unread_ = 0;
   uint64_t hops_ = 0;
+  uint64_t closed_by_proxies_ = 0;
 };
 
 }  // namespace raregistry::sim

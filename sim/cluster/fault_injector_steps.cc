@@ -66,6 +66,24 @@ void FaultInjector::Do(const ClientCut& fault) {
   Cut(std::move(active), fault.length_us);
 }
 
+void FaultInjector::Do(const ProxyRestart& fault) {
+  const Process end =
+      links_end_ > 0 ? links_end_ : cluster_->size() + workload_->clients();
+  const Process client =
+      cluster_->size() + fault.client % (end - cluster_->size());
+  Active active;
+  for (Process other = 0; other < end; ++other) {
+    if (other == client) continue;
+    active.refused.insert(active.refused.end(),
+                          {{client, other}, {other, client}});
+  }
+  for (const auto& [from, to] : active.refused) {
+    network_->ChangeRefusals(from, to, 1);
+  }
+  closed_by_proxies_ += network_->EndConnections(client, fault.spared);
+  Cut(std::move(active), fault.length_us);
+}
+
 void FaultInjector::Do(const PathStall& fault) {
   const uint32_t node = Resolve(fault.victim);
   Last({.node = node, .stalled = network_->StallConnections(fault.first, node)},
@@ -216,7 +234,7 @@ int64_t FaultInjector::Step(Active*, const ClientHop& fault) {
 std::vector<std::pair<std::string, uint64_t>> FaultInjector::Effects() const {
   const TimeEffects nodes = cluster_->time_effects();
   const TimeEffects clients = workload_->time_effects();
-  return {
+  std::vector<std::pair<std::string, uint64_t>> effects = {
       {"links_cut_by_topology", links_cut_},
       {"leaders_half_cut", leaders_half_cut_},
       {"node_flaps", flaps_},
@@ -234,6 +252,11 @@ std::vector<std::pair<std::string, uint64_t>> FaultInjector::Effects() const {
       {"replies_left_unread", left_unread_},
       {"client_hops", hops_},
   };
+  // Only one world draws this fault.
+  if (closed_by_proxies_ > 0) {
+    effects.emplace_back("closed_by_proxies", closed_by_proxies_);
+  }
+  return effects;
 }
 
 }  // namespace raregistry::sim

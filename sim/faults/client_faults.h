@@ -35,6 +35,18 @@ struct ClientHop {
   bool operator==(const ClientHop&) const = default;
   RAREGISTRY_FIELDS(client, gap_us, length_us)
 };
+// A proxy that carries a living client's connections, to nodes and to other
+// programs, restarts. The connections end in order, and dials from and to the
+// client are refused meanwhile, so the client looks killed.
+struct ProxyRestart {
+  static constexpr std::string_view kName = "ProxyRestart";
+  uint32_t client = 0;
+  // Bit i: the client's i-th oldest connection, modulo 32, stays open.
+  uint32_t spared = 0;
+  int64_t length_us = 0;
+  bool operator==(const ProxyRestart&) const = default;
+  RAREGISTRY_FIELDS(client, spared, length_us)
+};
 
 }  // namespace raregistry::sim
 

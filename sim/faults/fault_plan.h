@@ -257,7 +257,7 @@ struct Fault
                    ClientHop, DiskFailure, DiskFull, DiskReadOnly, DamageDisk,
                    PathStall, CleanStop, ReplaceDisk, ChangeRelease, WipeDisk,
                    CloneNode, LoseCluster, Isolate, SidecarRestart,
-                   TransferLeader, Reconfigure, CompactLog> {
+                   TransferLeader, Reconfigure, CompactLog, ProxyRestart> {
   RAREGISTRY_DECLARE_VARIANT(Fault);
 };
 
@@ -266,6 +266,12 @@ std::string_view NameOf(const Fault& fault);
 int64_t PlannedLengthUs(const Fault& fault);
 // Returns the fault's fields of this type, and the roles in a partition's side.
 std::vector<Victim> VictimsOf(const Fault& fault);
+// Whether, with WorldConfig::program_links, the fault's `client` may also be a
+// process of a workload.
+inline bool MayHitPrograms(const Fault& fault) {
+  return std::holds_alternative<ClientCut>(fault) ||
+         std::holds_alternative<ProxyRestart>(fault);
+}
 // Whether it is one of operator_requests.h.
 bool IsOperatorRequest(const Fault& fault);
 

@@ -92,6 +92,7 @@ struct WorldConfig {
   bool lead_after_snapshot = false;
   std::optional<Victim> leader;  // the first one; by default, the seed decides
   bool client_faults = true;     // see clients/client_faults.h
+  bool lease_only = false;       // All nodes have `name_release = lease`.
 
   bool operator==(const WorldConfig&) const = default;
   RAREGISTRY_FIELDS(nodes, first_voters, old_release, old_version, unfounded,
@@ -100,7 +101,7 @@ struct WorldConfig {
                     answer_us, lease_us, watch_us, still_from_us, caught_up_us,
                     degraded_sync_us, bounds, cut, watches, accounts,
                     lying_disks, beyond_minority, embedded, program_links,
-                    lead_after_snapshot, leader, client_faults)
+                    lead_after_snapshot, leader, client_faults, lease_only)
 };
 
 // A client is asked to make a call. If it is down then, the call is not made.

@@ -166,10 +166,9 @@ std::string WhyNotAsWritten(const Scenario& scenario, const Fault& fault,
     return "the fault would never strike, because all faults end at `heal " +
            TimeText(scenario.plan.heal_at_us) + "`; move or remove that line";
   }
-  const uint32_t clients =
-      config.program_links && std::holds_alternative<ClientCut>(fault)
-          ? SpareProcess(scenario) - config.nodes
-          : config.clients;
+  const uint32_t clients = config.program_links && MayHitPrograms(fault)
+                               ? SpareProcess(scenario) - config.nodes
+                               : config.clients;
   for (const auto& [name, value] : NumbersOf(fault)) {
     if (name == "client" && value >= clients) {
       return NoSuchClient(value, clients);

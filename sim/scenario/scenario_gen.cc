@@ -162,7 +162,8 @@ void AppendFaults(const std::vector<std::string_view>& names,
     // These faults need a workload, or must not meet other faults.
     constexpr bool kAlone =
         !std::is_same_v<T, WipeDisk> && !std::is_same_v<T, CloneNode> &&
-        !std::is_same_v<T, LoseCluster> && !std::is_same_v<T, SidecarRestart>;
+        !std::is_same_v<T, LoseCluster> && !std::is_same_v<T, SidecarRestart> &&
+        !std::is_same_v<T, ProxyRestart>;
     if ((names.empty() && kAlone && !IsOperatorRequest(T())) ||
         std::find(names.begin(), names.end(), T::kName) != names.end()) {
       faults->push_back(T());

@@ -238,9 +238,56 @@ Scenario DrawRejoin(SeedOptions options) {
   return scenario;
 }
 
+// Half of the restarts take down the proxies of several programs and of a node
+// together, as the sidecar of one machine or an update of a whole mesh does.
+void AddProxyRestarts(Draws* draws, Scenario* scenario) {
+  const int64_t heal_us = scenario->plan.heal_at_us;
+  const uint32_t nodes = scenario->config.nodes;
+  const uint32_t clients = SpareProcess(*scenario) - nodes;
+  for (int64_t left = draws->Between(3, 8); left > 0; --left) {
+    const int64_t at_us = draws->Between(heal_us / 8, heal_us - 1);
+    const int64_t length_us =
+        draws->Between(1, draws->Chance(500'000) ? 20'000 : heal_us / 3);
+    const bool mesh = draws->Chance(500'000);
+    if (mesh) {
+      const auto any = static_cast<uint32_t>(draws->Below(nodes));
+      const Victim victim{draws->Chance(700'000) ? Victim::kLeader : any};
+      AddFault(at_us, SidecarRestart{victim, length_us}, scenario);
+    }
+    const uint64_t first = draws->Below(clients);
+    for (uint32_t client = 0; client < clients; ++client) {
+      if (client != first && !(mesh && draws->Chance(400'000))) continue;
+      const auto spared =
+          static_cast<uint32_t>(draws->Chance(400'000) ? draws->Next() : 0);
+      AddFault(at_us, ProxyRestart{client, spared, length_us}, scenario);
+    }
+  }
+}
+
+// The seeds take turns among C++ programs, HTTP clients and actor hosts.
+Scenario DrawProxies(const SeedOptions& options) {
+  Draws draws(options.seed, Stream::kShape);
+  Scenario scenario = DrawPlainCluster(options, /*usual_nodes=*/3);
+  // Under all drawn faults, few programs would have a name to lose.
+  std::erase_if(scenario.plan.faults,
+                [&](const TimedFault&) { return draws.Chance(700'000); });
+  scenario.config.lease_only = true;
+  scenario.config.program_links = true;
+  DrawSmallMembers(&draws, &scenario.config.bounds.node);
+  const bool http = options.seed % 3 == 1;
+  Expand({.http_clients = http ? 2U : 0U,
+          .embedded_members = !http && draws.Chance(500'000),
+          .actors = options.seed % 3 == 2},
+         &scenario);
+  if (http) scenario.workloads.back().Set("proxy", 1);
+  if (options.profile != Profile::kHealthy) AddProxyRestarts(&draws, &scenario);
+  return scenario;
+}
+
 Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
   if (world == "actors") return DrawActors(options);
   if (world == "top") return DrawTop(options);
+  if (world == "proxies") return DrawProxies(options);
   if (world == "past") return DrawPast(options);
   if (world == "messages" || world == "subscriptions") {
     return DrawMessages(options, world == "subscriptions");
@@ -260,9 +307,9 @@ Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, "names",  "http",     "updates",  "race",
-          "rejoin",      "actors", "records",  "messages", "subscriptions",
-          "past",        "top",    kMixedWorld};
+  return {kClusterWorld, "names",  "http",    "updates",  "race",
+          "rejoin",      "actors", "records", "messages", "subscriptions",
+          "past",        "top",    "proxies", kMixedWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {

@@ -13,6 +13,8 @@ class HttpWorkload : public ProgramWorkload {
   HttpWorkload(WorkloadHost* host, const WorkloadSpec& spec, Process first)
       : http_(host, first) {
     if (spec.Has("records")) http_.rules.EnableRecords();
+    if (spec.Has("proxy")) http_.network.AddProxy();
+    http_.lease_only = host->scenario.config.lease_only;
     http_.is_node_up = [host](uint32_t node) {
       return host->cluster->up(node);
     };
@@ -55,8 +57,11 @@ class HttpWorkload : public ProgramWorkload {
 const bool kHttpWorkload = RegisterWorkload(
     "http",
     {
-        // With `records`, the clients also read and write records.
-        .options = {{"clients", 2, 1'000, 2, 3}, {"records"}},
+        // With `records`, the clients also read and write records. With
+        // `proxy`, a broken connection may look as if its client had died.
+        .options = {{"clients", 2, 1'000, 2, 3},
+                    {"records"},
+                    {.name = "proxy", .most_drawn = 0, .drawn_apart = true}},
         .needs = "names",
         .processes =
             [](auto& scenario, auto& spec) {

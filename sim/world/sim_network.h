@@ -154,6 +154,9 @@ class SimNetwork {
   void ResetDialed(Process process);
   // Its peers see what KillProcess shows them, but the process lives on.
   void EndPeerConnections(Process process);
+  // Likewise for all of its open connections, except those whose bit is set in
+  // `spared`. Returns how many have ended.
+  uint64_t EndConnections(Process process, uint32_t spared);
 
   // Adds to the delay between sites. Process p is at site p % sites, or, if
   // `sites` is 0, at a site of its own.

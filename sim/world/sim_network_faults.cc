@@ -50,6 +50,22 @@ void SimNetwork::EndPeerConnections(Process process) {
   }
 }
 
+uint64_t SimNetwork::EndConnections(Process process, uint32_t spared) {
+  uint64_t ended = 0;
+  uint32_t position = 0;
+  for (uint32_t i = 0; i < connections_.size(); ++i) {
+    for (int side = 0; side < 2; ++side) {
+      const Side& own = connections_[i].sides[side];
+      if (own.process != process || own.state != State::kOpen) continue;
+      if ((spared >> (position++ % 32) & 1) != 0) continue;
+      Close(process, IdOf(i, side), /*ended=*/true);
+      TellClosed(i, side);
+      ++ended;
+    }
+  }
+  return ended;
+}
+
 void SimNetwork::SetDistance(uint32_t sites, int64_t one_way_us) {
   for (Process from = 0; from < processes_.size(); ++from) {
     for (Process to = 0; to < processes_.size(); ++to) {

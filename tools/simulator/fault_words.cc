@@ -321,6 +321,9 @@ class FaultWords {
     }
     return For(CutWords(Client(f.client), Nodes(f.members), f.way));
   }
+  std::string operator()(const sim::ProxyRestart& f) const {
+    return For("the proxy of " + Client(f.client) + " is down");
+  }
   std::string operator()(const sim::ClientClock& f) const {
     return For("the clock of " + Client(f.client) +
                (f.ahead_us == 0

@@ -150,6 +150,9 @@ constexpr std::pair<std::string_view, const char*> kFaultExamples[] = {
     {"ClientCut client=0 members=n1,n2 length=1s",
      "The client cannot reach the listed nodes. With `refuse`, its connections "
      "are refused instead of silent."},
+    {"ProxyRestart client=0 length=1s",
+     "A proxy closes and refuses the connections of the living client. The "
+     "bits of `spared` select connections that stay open."},
     {"ClientHop client=0 gap=100ms length=1s",
      "The client's connections break at intervals of `gap`."},
     {"ClientClock client=0 ahead=1s wild_ppm=50% length=1s",

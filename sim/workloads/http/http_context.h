@@ -49,6 +49,7 @@ struct HttpContext {
   HttpNetwork network;
   HttpRules rules;
   std::vector<ContendedName> names;
+  bool lease_only = false;  // the setting of all nodes
   std::function<bool(uint32_t node)> is_node_up;
   // Whether an operator has taken this registration away.
   std::function<bool(const Belief&)> was_taken;

@@ -33,7 +33,12 @@ void HttpNetwork::Break(HttpConnection connection) {
   Draws draws(context_->seed, Stream::kConnection, connection.value(), 1);
   for (const int end : {0, 1}) {
     const int64_t most_us = draws.Chance(700'000) ? 1'000 : 1'500'000;
-    Deliver(end, draws.Between(200, most_us),
+    const int64_t delay_us = draws.Between(200, most_us);
+    if (end == 1 && has_proxy_ && draws.Chance(700'000)) {
+      Deliver(end, delay_us,
+              {.kind = HttpMessage::Kind::kFin, .connection = connection});
+    }
+    Deliver(end, delay_us,
             {.kind = HttpMessage::Kind::kReset, .connection = connection});
   }
 }

@@ -3,7 +3,8 @@
 //
 // Messages of one connection keep their order, but some are very late, as
 // behind a proxy that queues them. A connection can break while both of its
-// ends are alive; a request that was sent before still arrives.
+// ends are alive; a request that was sent before still arrives. Behind a proxy,
+// the node may see that break as an orderly close.
 #ifndef RAREGISTRY_SIM_WORKLOADS_HTTP_HTTP_NETWORK_H_
 #define RAREGISTRY_SIM_WORKLOADS_HTTP_HTTP_NETWORK_H_
 
@@ -51,6 +52,9 @@ class HttpNetwork {
   HttpNetwork(ClientContext* context, Process first_front)
       : context_(context), first_front_(first_front) {}
 
+  void AddProxy() { has_proxy_ = true; }
+  bool has_proxy() const { return has_proxy_; }
+
   HttpConnection Connect(Process client, uint32_t node);
   // `from` is one end of the message's connection.
   void Send(Process from, HttpMessage message);
@@ -71,6 +75,7 @@ class HttpNetwork {
 
   ClientContext* const context_;
   const Process first_front_;
+  bool has_proxy_ = false;
   std::map<HttpConnection, Connection> connections_;
   std::map<Process, uint64_t> opened_;
   std::map<Process, std::multimap<Instant, HttpMessage>> inboxes_;

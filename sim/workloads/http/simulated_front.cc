@@ -57,7 +57,7 @@ void SimulatedFront::Boot() {
   turns_.NewLife();
   context_->network->StartProcess(process_);
   dispatcher_ = std::make_unique<registry::RequestDispatcher>(
-      static_cast<registry::RequestEntropy*>(this));
+      static_cast<registry::RequestEntropy*>(this), http_->lease_only);
   link_ = std::make_unique<registry::ClientLink>(
       options, context_->network->transport(process_), turns_.Read());
   link_->SetCompletion([this](registry::CallId call,
@@ -82,6 +82,7 @@ void SimulatedFront::Crash(bool power, int64_t down_us) {
   dispatcher_.reset();
   inbox_.clear();
   served_.clear();
+  closed_holds_.clear();
   slow_readers_.clear();
   context_->scheduler->After(down_us,
                              {SimEvent::Kind::kRestart, process_, life_});
@@ -157,11 +158,13 @@ void SimulatedFront::RunTurn() {
 
 void SimulatedFront::OnMessage(const HttpMessage& message) {
   const HttpConnection id = message.connection;
+  if (http_->network.has_proxy()) KeepBeliefAfterClose(id);
   if (message.kind == HttpMessage::Kind::kRequest) {
     const absl::StatusOr<registry::HttpTarget> target =
         registry::ParseTarget(message.request.target);
     CHECK(target.ok());
     served_[id].target = *target;
+    served_[id].last_part = served_[id].renewed = now_;
     context_->ShowCall(process_, std::to_string(id.value()),
                        message.request.method + " " + message.request.target);
     http_->rules.OnRequest(id, message.request, *target, version_);
@@ -173,6 +176,18 @@ void SimulatedFront::OnMessage(const HttpMessage& message) {
     dispatcher_->OnConnectionLost(id, now_);
   }
   PerformEffects();
+}
+
+// Any message after the request ends the connection.
+void SimulatedFront::KeepBeliefAfterClose(HttpConnection connection) {
+  closed_holds_.erase(closed_holds_.begin(), closed_holds_.upper_bound(now_));
+  const auto found = served_.find(connection);
+  if (found == served_.end()) return;
+  const Served& served = found->second;
+  if (!served.hold.has_value() || !served.hold->belief.has_value()) return;
+  closed_holds_.emplace(
+      served.renewed + raft::Micros(served.hold->ttl_us * 19 / 20),
+      *served.hold->belief);
 }
 
 void SimulatedFront::PerformEffects() {
@@ -222,6 +237,8 @@ void SimulatedFront::Perform(registry::BeginStream& effect) {
 
 void SimulatedFront::Perform(registry::SendStreamPart& effect) {
   const bool lists = effect.bytes.starts_with("id: list");
+  Served& served = served_.at(effect.request);
+  served.renewed = std::exchange(served.last_part, now_);
   Send(HttpMessage::Kind::kStreamPart, effect.request,
        {.body = std::move(effect.bytes)});
   // A slow reader makes the pages of a list differ in their revisions.
@@ -278,6 +295,9 @@ void SimulatedFront::AddBeliefs(std::vector<Belief>* beliefs) const {
     if (served.hold.has_value() && served.hold->belief.has_value()) {
       beliefs->push_back(*served.hold->belief);
     }
+  }
+  for (const auto& [until, belief] : closed_holds_) {
+    if (turns_.Read() < until) beliefs->push_back(belief);
   }
 }
 

@@ -34,7 +34,8 @@ class SimulatedFront : public FaultyClient, private registry::RequestEntropy {
   void Rest() override;
   // The client of a `hold` without a named session knows only that its
   // connection is open. So an open stream counts as the client assuming that it
-  // holds the name.
+  // holds the name. Behind a proxy, the client may not notice the close, and
+  // relies on the name for the rest of its lease.
   void AddBeliefs(std::vector<Belief>* beliefs) const override;
   Finding Unsettled() override;
   void Count(Counters* counters) const override;
@@ -50,6 +51,10 @@ class SimulatedFront : public FaultyClient, private registry::RequestEntropy {
   struct Served {
     registry::HttpTarget target;
     std::optional<Hold> hold;
+    // Each part of a `hold` confirms a renewal that began after the part before
+    // it. The arrival of the request counts as the first part.
+    raft::Time last_part;
+    raft::Time renewed;
     bool names_session() const {
       return target.path[1] == "sessions" ||
              target.parameters.contains("session");
@@ -72,6 +77,7 @@ class SimulatedFront : public FaultyClient, private registry::RequestEntropy {
   void Send(HttpMessage::Kind kind, HttpConnection connection,
             registry::HttpResponse response = {});
   void CheckHolds(bool after_turn) const;
+  void KeepBeliefAfterClose(HttpConnection connection);
 
   HttpContext* const http_;
   ClientContext* const context_;
@@ -83,6 +89,7 @@ class SimulatedFront : public FaultyClient, private registry::RequestEntropy {
   std::unique_ptr<registry::RequestDispatcher> dispatcher_;
   std::vector<NetworkInput> inbox_;
   std::map<HttpConnection, Served> served_;
+  std::multimap<raft::Time, Belief> closed_holds_;     // By their lease's end.
   std::map<HttpConnection, raft::Time> slow_readers_;  // Until then.
   std::vector<HttpMessage> sent_;                      // In this turn.
   raft::Time now_;

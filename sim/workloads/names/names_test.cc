@@ -278,6 +278,17 @@ TEST(NameWorldTest, EveryWorldWorksAtADistance) {
   }
 }
 
+TEST(NameWorldTest, BehindProxiesANameHasOneHolder) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 18; ++seed) {
+    RunWell(DrawWorld("proxies", {.seed = seed}), &sums);
+  }
+  for (const char* name : {"closed_by_proxies", "names_held", "http_names",
+                           "calls_durable_writes"}) {
+    EXPECT_GT(sums[name], 30U) << name;
+  }
+}
+
 TEST(NameWorldTest, OneOfTwoHundredServes) {
   uint64_t served = 0;
   for (uint64_t seed = 1; seed <= 3; ++seed) {
