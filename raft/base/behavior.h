@@ -115,6 +115,15 @@ class Behavior {
   // A leader sends a snapshot after a probe is rejected, even if it has
   // compacted its log while the probe was in flight.
   bool heeds_outdated_probes() const { return release_ >= Release::k1_7; }
+  // Responses say whether the disk or the memory is full, and whether the
+  // `call` permission is missing.
+  bool states_causes() const { return release_ >= Release::k1_7; }
+  // A request for a transfer waits for a target that was told to campaign, even
+  // after the leader has resumed its writes.
+  bool awaits_ordered_target() const { return release_ >= Release::k1_7; }
+  // A client with many unread responses may pause for six frame timeouts
+  // instead of one, unless the queues of all clients together are full.
+  bool waits_for_slow_readers() const { return release_ >= Release::k1_7; }
 
  private:
   Release release_ = kCurrentRelease;

@@ -134,6 +134,7 @@ void Node::Step(const Event& event, Effects* effects) {
 
 void Node::StepRaft(const raft::Input& input, Effects* effects) {
   CHECK(outputs_.empty());
+  const raft::NodeId target = raft_.transfer_to();
   raft_.Step(input, &outputs_);
   accounts_seen_ =
       TrackAccountChange(raft_, input, state_.applied(), accounts_seen_);
@@ -144,7 +145,7 @@ void Node::StepRaft(const raft::Input& input, Effects* effects) {
   for (raft::Output& output : outputs_) Handle(&output, effects);
   outputs_.clear();
   NoteLeader();
-  if (!transfers_.empty()) AnswerTransfers(effects);
+  if (!transfers_.empty()) AnswerTransfers(MayStillTakeOver(target), effects);
   if (!changes_.empty()) AnswerChanges(effects);
 }
 

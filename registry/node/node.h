@@ -377,7 +377,8 @@ class Node {
   void RequestTransfer(const WaitingTransfer& asked, Effects* effects);
   void OnTransferBegun(const raft::TransferBegun& begun);
   void OnTransferRefused(Effects* effects);
-  void AnswerTransfers(Effects* effects);
+  bool MayStillTakeOver(raft::NodeId target) const;
+  void AnswerTransfers(bool may_take_over, Effects* effects);
 
   // node_members.cc: members that come and go.
   void OnEnrollment(const raft::ChangeMembers& change, Effects* effects);

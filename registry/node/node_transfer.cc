@@ -1,5 +1,6 @@
 // Handing over leadership, at a client's or at the host's request. What Raft
 // does of it is in raft/raft_transfer.cc; here is who is told what.
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -55,6 +56,10 @@ void Node::OnTransfer(ConnectionId connection, uint64_t request,
 }
 
 void Node::RequestTransfer(const WaitingTransfer& asked, Effects* effects) {
+  // A new transfer gets its own time, and ends the wait for an abandoned one.
+  if (!transfers_.empty() && behavior().awaits_ordered_target()) {
+    AnswerTransfers(/*may_take_over=*/false, effects);
+  }
   transfer_asked_ = asked;
   StepRaft(raft::TransferLeadership{asked.to}, effects);
   transfer_asked_ = {};
@@ -92,11 +97,29 @@ void Node::OnTransferRefused(Effects* effects) {
          std::move(failure), effects);
 }
 
+// Raft abandons a transfer after an election timeout, so that writes resume. On
+// a long round trip, the target's campaign arrives later than that:
+//   1. n2 catches up after 160 ms, and n1 tells it to campaign.
+//   2. n1 abandons the transfer after 300 ms.
+//   3. n2's request for a vote arrives after 320 ms, and n2 becomes the leader.
+// A target is told to campaign as soon as it has the whole log. `target` is the
+// target before the last step of Raft. If there was none, the step that
+// abandoned the transfer has already decided to wait.
+bool Node::MayStillTakeOver(raft::NodeId target) const {
+  if (!behavior().awaits_ordered_target()) return false;
+  return !target.valid() ||
+         std::ranges::any_of(raft_.peers(), [&](const raft::Peer& peer) {
+           return peer.id == target &&
+                  peer.follower.progress.match() >= raft_.last_index();
+         });
+}
+
 // After each step of Raft, while somebody waits.
-void Node::AnswerTransfers(Effects* effects) {
+void Node::AnswerTransfers(bool may_take_over, Effects* effects) {
   const raft::NodeId leader = raft_.leader();
   const bool over = !is_leader() && leader.valid();
-  const bool given_up = is_leader() && !raft_.transfer_to().valid();
+  const bool given_up =
+      is_leader() && !raft_.transfer_to().valid() && !may_take_over;
   if (!over && !given_up && now_ < transfers_until_) return;
   for (const WaitingTransfer& waiting : std::exchange(transfers_, {})) {
     if (over && leader == waiting.to) {
