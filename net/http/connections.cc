@@ -60,15 +60,17 @@ void HttpConnections::OnTime(raft::Time now) {
 }
 
 void HttpConnections::OnDeadline(Connection* connection) {
+  // A long response takes as long as its reader needs. The kernel ends the
+  // connection if the reader stops (TcpOptions::unacknowledged_ms_max).
+  const bool sending = transport_->Unsent(connection->id) > 0;
   if (connection->state == State::kClosing) {
-    // A long response to a slow reader gets as long as on an open connection.
-    const bool sending = transport_->Unsent(connection->id) > 0 &&
-                         Now() < connection->closing_since + kIdleTimeout;
     return sending ? SetDeadline(connection, Now() + kLinger)
                    : Remove(connection);
   }
   if (!std::exchange(connection->waits_for_reader, false)) {
-    return Abort(connection);
+    return sending && !connection->reader.in_request()
+               ? SetDeadline(connection, Now() + kIdleTimeout)
+               : Abort(connection);
   }
   if (WaitsForReader(connection)) return;
   if (connection->state == State::kEvents) {
@@ -310,7 +312,6 @@ void HttpConnections::FinishRequest(Connection* connection) {
 void HttpConnections::CloseGracefully(Connection* connection) {
   FinishRequest(connection);
   connection->state = State::kClosing;
-  connection->closing_since = Now();
   connection->reader = RequestReader();
   transport_->FinishSending(connection->id);
   SetDeadline(connection, Now() + kLinger);

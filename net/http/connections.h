@@ -96,7 +96,6 @@ class HttpConnections {
     raft::Time deadline = raft::Time::Never();
     bool waits_for_reader = false;  // checked again at the deadline
     bool input_ended = false;
-    raft::Time closing_since;
     // These describe the current request.
     RequestId request;
     bool keep_alive = true;

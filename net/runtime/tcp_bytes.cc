@@ -170,6 +170,14 @@ size_t TcpTransport::Impl::Send(ConnectionId id, std::string bytes) {
   const auto found = connections_.find(id.value());
   if (found == connections_.end() || !found->second->open) return 0;
   const ConnectionPtr& connection = found->second;
+  // Without bytes, the caller asks whether a client still reads. The kernel
+  // reports room only when a third of its buffer is free, which can take
+  // minutes on a slow link. It accepts bytes sooner.
+  if (bytes.empty() && connection->waits_to_write &&
+      connection->listening != nullptr && Now() >= connection->retry_write_at) {
+    connection->waits_to_write = false;
+    connection->retry_write_at = Now() + raft::Millis(1'000);
+  }
   connection->output.Add(std::move(bytes));
   if (connection->output.bytes() > 0) MarkDirty(connection);
   return connection->output.bytes();

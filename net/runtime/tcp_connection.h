@@ -60,6 +60,7 @@ struct Connection {
   bool ends = false;  // reading continues until the end of the stream
   bool in_dirty = false;
   bool waits_to_write = false;
+  raft::Time retry_write_at;  // even without an event; see Impl::Send
   bool input_ended = false;   // only with TcpOptions::half_close
   bool finishing = false;     // FinishSending was called
   bool output_ended = false;  // FIN was sent, or nothing can be sent any more

@@ -74,9 +74,6 @@ class ServedReplica : public TurnHandler {
   void Hear(const registry::Event& event, const registry::Effects& effects) {
     health_->OnEvent(event, turn_begun_);
     if (front_ != nullptr) meter_.Hear(effects);
-    if (const auto* received = std::get_if<registry::ClientReceived>(&event)) {
-      AllowSlowDownload(*received);
-    }
   }
   void TellThatItStops() {
     stopping_ = true;
@@ -91,7 +88,11 @@ class ServedReplica : public TurnHandler {
   void OnAccepted(registry::ConnectionId connection,
                   registry::Listener listener) override {
     if (!listening_) return;
-    if (listener == registry::Listener::kPeer) peers_.Watch(connection);
+    if (listener == registry::Listener::kPeer) {
+      peers_.Watch(connection);
+    } else {
+      guarded_->GiveUpAfter(connection, kClientPauseMaxMs);
+    }
     secrets_.Watch(connection, listener, turn_begun_ + handshake_ + handshake_);
     replica_->OnAccepted(connection, listener);
   }
@@ -170,19 +171,6 @@ class ServedReplica : public TurnHandler {
   }
 
  private:
-  // A proxy in front of a slow link stops reading for longer than the
-  // transport's usual limit, which would end the download.
-  void AllowSlowDownload(const registry::ClientReceived& received) {
-    constexpr unsigned kDownloadPauseMaxMs = 30'000;
-    const auto* body = &received.request.body;
-    const auto* status = std::get_if<registry::StatusRequest>(body);
-    const auto* read = std::get_if<registry::ReadRequest>(body);
-    if ((status != nullptr && status->fetch.has_value()) ||
-        (read != nullptr &&
-         std::holds_alternative<registry::Backup>(read->operation))) {
-      guarded_->GiveUpAfter(received.connection, kDownloadPauseMaxMs);
-    }
-  }
   void LimitKernelQueues() {
     const auto& outputs = replica_->peer_outputs();
     std::erase_if(kernel_bytes_, [&](const auto& entry) {
@@ -196,6 +184,10 @@ class ServedReplica : public TurnHandler {
     }
   }
 
+  // The transport's usual limit also ends a connection whose reader pauses, as
+  // a proxy in front of a slow link does. No name depends on this limit,
+  // because a broken connection leaves the decision to the lease (see Links).
+  static constexpr unsigned kClientPauseMaxMs = 30'000;
   // How often the figures for load balancers and Prometheus are refreshed.
   static constexpr raft::Duration kTellEvery = raft::Millis(1'000);
   static constexpr raft::Duration kTellAtMostEvery = raft::Millis(20);

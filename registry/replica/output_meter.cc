@@ -16,6 +16,9 @@ constexpr raft::Duration kOwnPause = raft::Millis(200);
 constexpr size_t kFewQueues = 32;
 // All clients together may delay large reads and watches for this long.
 constexpr raft::Duration kFullMax = raft::Millis(500);
+// A proxy in front of a slow link reads in bursts. It may pause for this many
+// frame timeouts, which is as long as the node's kernel waits for it.
+constexpr int64_t kTimeoutsPerPause = 6;
 
 }  // namespace
 
@@ -31,6 +34,9 @@ OutputMeter::OutputMeter(const ReplicaOptions& options)
                  : UINT64_MAX),
       few_queues_(options.limits.Batch(kFewQueues)),
       patience_(options.frame_timeout),
+      own_patience_(options.behavior.waits_for_slow_readers()
+                        ? raft::Duration(kTimeoutsPerPause * patience_.value())
+                        : patience_),
       has_reserve_(options.behavior.reserves_output() &&
                    options.limits.reserved_response_bytes > 0 &&
                    options.limits.reserved_response_bytes <= all_max_ / 2) {}
@@ -74,7 +80,7 @@ std::vector<ConnectionId> OutputMeter::FindStuck(raft::Time now) const {
   std::vector<std::pair<raft::Time, ConnectionId>> others;
   uint64_t total = total_;
   for (const auto& [id, queue] : queues_) {
-    if (queue.paused && now - queue.moved_at >= patience_) {
+    if (queue.paused && now - queue.moved_at >= own_patience_) {
       stuck.push_back(id);
       total -= queue.bytes;
     } else if (full_for_long) {

@@ -56,7 +56,8 @@ class OutputMeter {
   const uint64_t all_max_;
   const uint64_t noted_;  // shorter queues are ignored
   const size_t few_queues_;
-  const raft::Duration patience_;
+  const raft::Duration patience_;      // while all queues together are full
+  const raft::Duration own_patience_;  // with one full queue
   const bool has_reserve_;
   bool reserve_open_ = false;  // as the node was told
   std::map<ConnectionId, Queue> queues_;
