@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "net/library/detail_text.h"
+#include "registry/text/plain_detail.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -16,13 +17,19 @@ std::string TroubleSuffix(const std::string& trouble) {
 // The text may end with an application's exception message, so only the
 // client's own reports are reworded.
 std::string ActorCauseText(const registry::MessageDone& done) {
-  std::string text = done.text;
+  std::string text = done.error == registry::Error::kInvalid
+                         ? done.text
+                         : registry::PlainShortage(done.text);
   if (done.error != registry::Error::kInvalid &&
       (text == registry::kProgramEnds ||
        text.find("last seen: ") != std::string::npos)) {
     text = DisplayedDetail(text);
   }
   return text.ends_with('.') ? text : text + ".";
+}
+
+registry::Failure FailureOfActorCall(const registry::MessageDone& done) {
+  return {done.error, registry::DenialOfCall(done.text, /*to_actor=*/true)};
 }
 
 std::string NotSentText(const registry::SendToActor& send) {
@@ -80,8 +87,7 @@ Answer OfActorCall(const NameText& name, std::string_view method,
       if (done.text == registry::kProgramEnds) return TheClientHasEnded();
       return Problem(Code::kUnavailable, call + " failed: " + cause);
     default:
-      return WhyFailed(name, call + " failed",
-                       registry::Failure{done.error, done.text});
+      return WhyFailed(name, call + " failed", FailureOfActorCall(done));
   }
 }
 
@@ -98,8 +104,7 @@ Answer OfSubscription(const NameText& name, std::string_view method,
                        " The library keeps trying.");
   }
   if (result.error == registry::Error::kPermissionDenied) {
-    return WhyFailed(name, subject + " has ended",
-                     registry::Failure{result.error, result.text});
+    return WhyFailed(name, subject + " has ended", FailureOfActorCall(result));
   }
   if (result.text == registry::kProgramEnds) return TheClientHasEnded();
   return Problem(result.error == registry::Error::kUnavailable

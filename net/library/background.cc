@@ -104,6 +104,10 @@ void Background::Run() {
 }
 
 void Background::SeeTrouble() {
+  if (servers_refusal_ != link_.program().servers_refusal()) {
+    servers_refusal_ = link_.program().servers_refusal();
+    queue_->set_servers_refusal(servers_refusal_);
+  }
   const registry::Client& client = link_.program().client();
   if (client.IsConnected()) {
     if (std::exchange(in_trouble_, false)) queue_->set_trouble("");

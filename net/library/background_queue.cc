@@ -166,6 +166,17 @@ void BackgroundQueue::set_trouble(std::string trouble) {
   trouble_ = std::move(trouble);
 }
 
+std::optional<registry::Failure> BackgroundQueue::servers_refusal() const {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return servers_refusal_;
+}
+
+void BackgroundQueue::set_servers_refusal(
+    std::optional<registry::Failure> refusal) {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  servers_refusal_ = std::move(refusal);
+}
+
 void BackgroundQueue::Close() {
   const std::lock_guard<std::mutex> lock(mutex_);
   slice_left_ = SIZE_MAX;

@@ -72,6 +72,9 @@ class BackgroundQueue {
   // Why no member of the cluster is reachable. Empty if a member is.
   std::string trouble() const;
   void set_trouble(std::string trouble);
+  // See Program::servers_refusal.
+  std::optional<registry::Failure> servers_refusal() const;
+  void set_servers_refusal(std::optional<registry::Failure> refusal);
 
  private:
   using QueuedCall = std::pair<registry::StartMessage, Caller>;
@@ -90,6 +93,7 @@ class BackgroundQueue {
 
   mutable std::mutex mutex_;
   std::string trouble_;
+  std::optional<registry::Failure> servers_refusal_;
   net::EventLoop* loop_;  // nullptr: closed
   Background* const background_;
   // Separate from mutex_, so that the woken thread does not block on the thread

@@ -238,8 +238,8 @@ const Answer* ErrorOf(const Held* held) noexcept {
   if (held->core != nullptr && held->core->InForkedChild()) {
     return Give(InAForkedChild());
   }
-  return Give(
-      held->state->Error(held->core == nullptr ? "" : held->core->Trouble()));
+  return Give(held->core == nullptr ? held->state->Error("")
+                                    : held->core->ErrorOf(*held->state));
 }
 
 uint64_t TokenOf(const Held* held) noexcept {

@@ -485,6 +485,16 @@ std::string Core::Trouble() const {
   return queue_ == nullptr ? "" : queue_->trouble();
 }
 
+Answer Core::ErrorOf(const HeldState& held) const {
+  Answer error = held.Error(Trouble());
+  if (error.code != Code::kWaiting || held.use() != HeldFor::kServing ||
+      queue_ == nullptr) {
+    return error;
+  }
+  const std::optional<registry::Failure> refusal = queue_->servers_refusal();
+  return refusal.has_value() ? WhyStandbyWaits(held.name(), *refusal) : error;
+}
+
 void Core::EndWatch(uint64_t watch) {
   if (watch == 0) return;  // it never began
   Post([watch](Background* background) {

@@ -127,6 +127,8 @@ class Core {
 
   // Why the client reaches no member; empty if it does, or has not tried.
   std::string Trouble() const;
+  // What Held::error returns.
+  Answer ErrorOf(const HeldState& held) const;
 
   // The view runs until EndWatch or, with `once`, until the listing is
   // complete. `each` is called for every change.
@@ -198,7 +200,8 @@ class Core {
   // Like Lookup, and also returns the addresses of the holders that run
   // servers.
   Answer LookupServers(const NameText& name,
-                       std::vector<registry::ProcessAt>* holders);
+                       std::vector<registry::ProcessAt>* holders,
+                       bool* call_denied);
   // What the caller does while its message is in flight.
   enum class CallerDoes : uint8_t {
     kWait,    // blocks, so a server cannot call itself this way

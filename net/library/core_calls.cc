@@ -25,6 +25,12 @@ Answer OfAnyCall(const NameText& name, const Core::ActorMethod& method,
                             : OfCall(name, done);
 }
 
+MessageDone NoServer(bool call_denied) {
+  return {.error = registry::Error::kNotFound,
+          .text = std::string(registry::kNoServer),
+          .call_denied = call_denied};
+}
+
 // A smaller fan-out is as unlikely to run out of descriptors as a single call.
 constexpr size_t kOtherDescriptors = 32;
 
@@ -269,7 +275,8 @@ Answer Core::CallAll(const NameText& name, std::string_view text,
   if (waiting.refused()) return TooManyWaits();
   const raft::Time deadline = DeadlineOfWait(timeout_ms);
   std::vector<registry::ProcessAt> holders;
-  Answer all = LookupServers(name, &holders);
+  bool call_denied = false;
+  Answer all = LookupServers(name, &holders, &call_denied);
   const auto fan = std::make_shared<FanOut>(holders.size(), text.size());
   for (size_t i = 0; i < holders.size(); ++i) {
     const auto told = [fan, i, name](const MessageDone& done) {
@@ -279,8 +286,7 @@ Answer Core::CallAll(const NameText& name, std::string_view text,
     };
     fan->Begin();
     if (holders[i].address.empty()) {
-      told({.error = registry::Error::kNotFound,
-            .text = std::string(registry::kNoServer)});
+      told(NoServer(call_denied));
     } else if (!StartCall(name, text, deadline, CallerDoes::kWait, holders[i],
                           told)) {
       return TheClientHasEnded();
@@ -295,11 +301,13 @@ Answer Core::SendAll(const NameText& name, std::string_view text) {
     return wrong;
   }
   std::vector<registry::ProcessAt> holders;
-  Answer all = LookupServers(name, &holders);
+  bool call_denied = false;
+  Answer all = LookupServers(name, &holders, &call_denied);
   const auto fan = std::make_shared<FanOut>(holders.size(), text.size());
   std::optional<LibraryWait> waiting;
   if (fan->MustWait() && waiting.emplace().refused()) return TooManyWaits();
   // Holders come and go, so only this client's own limits are reported.
+  if (call_denied) Report(OfCall(name, NoServer(call_denied)));
   const auto told = [this, fan, name](const MessageDone& done) {
     if (done.error == registry::Error::kUnavailable &&
         done.text == registry::kOverloaded && fan->ShouldReport()) {
@@ -322,11 +330,13 @@ Answer Core::SendAll(const NameText& name, std::string_view text) {
 }
 
 Answer Core::LookupServers(const NameText& name,
-                           std::vector<registry::ProcessAt>* holders) {
+                           std::vector<registry::ProcessAt>* holders,
+                           bool* call_denied) {
   registry::AskAboutName ask = LookupOf(name, Deadline());
   ask.all_holders = true;
   registry::CallResult result = Await({std::move(ask)});
   if (const auto* reply = std::get_if<registry::ReadReply>(&result)) {
+    *call_denied = reply->call_denied;
     if (reply->hosts.size() >= kOtherDescriptors &&
         reply->hosts.size() + kOtherDescriptors > net::DescriptorLimit()) {
       return TooFewDescriptors(name);

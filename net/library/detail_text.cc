@@ -3,6 +3,7 @@
 #include "absl/strings/str_replace.h"
 #include "registry/calls/calls.h"
 #include "registry/protocol/accounts.h"
+#include "registry/text/plain_detail.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -109,7 +110,8 @@ std::string DisplayedDetail(std::string_view detail) {
     return "the server refused the message: " + std::string{detail};
   }
   if (detail == "a new leader") return "a new leader is taking over";
-  return RewordRefusals(RewordConnectionProblems(detail));
+  return RewordRefusals(
+      RewordConnectionProblems(registry::PlainShortage(detail)));
 }
 
 }  // namespace internal

@@ -6,6 +6,7 @@
 
 #include "net/library/detail_text.h"
 #include "net/library/print.h"
+#include "registry/text/plain_detail.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -99,8 +100,10 @@ Answer Common(const NameText& name, const std::string& what, Error error,
     return Problem(code, what + ": " + detail + ".");
   }
   if (error == Error::kNoSpace) {
-    return Problem(code,
-                   what + ": the leader's disk or a member's memory is full.");
+    std::string_view rest = detail;
+    return Problem(
+        code, what + ": " +
+                  std::string(Explain(registry::TakeShortage(&rest))) + ".");
   }
   if (error == Error::kTooLarge && detail == "registrations") {
     return Problem(code, what +
@@ -418,6 +421,13 @@ Answer WhyWaiting(const NameText& name, HeldFor use, bool was_held,
           "the name again as soon as possible.");
 }
 
+Answer WhyStandbyWaits(const NameText& name, const registry::Failure& refusal) {
+  Answer answer = WhyFailed(name, Told(name) + " is not held", refusal);
+  answer.code = Code::kWaiting;
+  answer.message += " The library keeps trying.";
+  return answer;
+}
+
 Answer WhyFailed(const NameText& name, const std::string& what,
                  const registry::CallResult& result) {
   return Common(name, what, registry::ErrorOf(result), DetailOf(result));
@@ -445,6 +455,16 @@ Answer OfCall(const NameText& name, const registry::MessageDone& done) {
   if (done.error == Error::kOk) return {.message = done.text};
   if (done.text == registry::kProgramEnds) return TheClientHasEnded();
   const std::string what = "The call to " + Told(name) + " failed";
+  if (done.call_denied) {
+    Answer answer = Common(name, what, Error::kPermissionDenied,
+                           registry::NeedOfCall(name.registry, name.key));
+    answer.code = Code::kNotFound;  // as in earlier releases
+    return answer;
+  }
+  if (done.error == Error::kPermissionDenied) {
+    return Common(name, what, done.error,
+                  registry::DenialOfCall(done.text, /*to_actor=*/false));
+  }
   if (done.error == Error::kNotFound && done.text == registry::kNoServer) {
     return Problem(Code::kNotFound,
                    what +
@@ -466,6 +486,11 @@ Answer OfCall(const NameText& name, const registry::MessageDone& done) {
         what + Because(done.text) +
             " If the server process has died, try again after its name is "
             "released, which takes up to its lease or grace period.");
+  }
+  if (done.error == Error::kUnavailable && done.text == registry::kServerGone) {
+    return Problem(
+        Code::kUnavailable,
+        what + Because(done.text) + " Try again after the name is released.");
   }
   if (done.error == Error::kUnavailable && done.text.empty()) {
     return Problem(Code::kUnavailable, what + NoMember(""));

@@ -46,9 +46,12 @@ Failure CauseOf(const CallResult& result) {
     cause.detail = "no program has ever hosted the recipient's " + cause.detail;
   } else if (cause.error == Error::kNoSpace &&
              cause.detail.find(kTooManySessions) == std::string::npos) {
+    std::string_view refusal = cause.detail;
+    const Shortage short_of = TakeShortage(&refusal);
     cause.detail =
         "the cluster has no memory or disk space left for it (see `registryctl "
         "status` and the metric raregistry_records_full)";
+    AppendShortage(short_of, &cause.detail);
   } else if (cause.error == Error::kTooLarge &&
              cause.detail == kTooManyTimers) {
     cause.detail = "CancelTimers removes at most " +

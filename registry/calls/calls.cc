@@ -70,7 +70,9 @@ void Calls::Expire(MessageId id, std::string_view why, CallsEffects* effects) {
   Route& route = found->second;
   std::string trouble = why.empty() ? route.trouble : std::string(why);
   // The members have named the holder, so the message waits for that program.
-  if (why.empty() && route.at.has_value()) {
+  if (why.empty() && route.refused != 0) {
+    trouble = kServerGone;
+  } else if (why.empty() && route.at.has_value()) {
     const auto peer = peers_.find(route.at->address);
     const bool answers = peer != peers_.end() &&
                          peer->second.state == PeerState::kOpen &&
@@ -236,7 +238,7 @@ void Calls::OnEvent(MessageAnswered&& event, CallsEffects* effects) {
   if (event.outcome == CallOutcome::kNoProcess) {
     if (route.refused == 0) {
       route.refused = message.order;
-      Doubt(&route);
+      Doubt(&route, /*gone=*/true);
     }
     if (message.told) {
       Erase(event.message);
@@ -247,6 +249,7 @@ void Calls::OnEvent(MessageAnswered&& event, CallsEffects* effects) {
   }
   route.doubts = 0;
   route.doubted = Pid();
+  route.trouble.clear();
   Finish(std::move(event), effects);
   Pump(id, effects);
 }

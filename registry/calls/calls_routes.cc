@@ -25,9 +25,18 @@ void Calls::Find(RouteId id, Route* route, CallsEffects* effects) {
       FindHolder{.route = id, .registry = route->registry, .key = route->key});
 }
 
-void Calls::Doubt(Route* route) {
+void Calls::Doubt(Route* route, bool gone) {
   route->doubted = route->at->process;
+  route->gone = gone;
   ++route->doubts;
+}
+
+void Calls::OnNoServer(Route* route, bool call_denied, CallsEffects* effects) {
+  const size_t first = effects->size();
+  EndWaiting(route, route->asked, Error::kNotFound, kNoServer, effects);
+  for (size_t i = first; i < effects->size(); ++i) {
+    std::get<MessageDone>((*effects)[i]).call_denied = call_denied;
+  }
 }
 
 void Calls::OnEvent(const HolderFound& event, CallsEffects* effects) {
@@ -51,17 +60,21 @@ void Calls::OnEvent(const HolderFound& event, CallsEffects* effects) {
     // The name has no holder. This result does not apply to messages that were
     // queued after the lookup began.
     route.doubts = 0;
+    route.trouble.clear();
     EndWaiting(&route, route.asked, error, reply->detail, effects);
   } else {
     const Pid holder = reply->registrations.front().pid;
     const auto host =
         std::ranges::find(reply->hosts, holder.session, &Host::session);
     if (host == reply->hosts.end()) {
-      EndWaiting(&route, route.asked, Error::kNotFound, kNoServer, effects);
+      OnNoServer(&route, reply->call_denied, effects);
     } else if (holder == route.doubted && route.doubts > 0 && !waited) {
       // The old holder is still registered. The registration of its successor
       // ends the wait.
       if (route.waiting.empty()) return;
+      route.trouble = route.gone
+                          ? std::string(kServerGone)
+                          : std::string(kServerUnreachable) + host->address;
       route.asking = route.patient = true;
       route.asked = last_order_;
       effects->push_back(
@@ -72,7 +85,10 @@ void Calls::OnEvent(const HolderFound& event, CallsEffects* effects) {
                      .wait = kDoubtedWait.Doubled(route.doubts - 1)});
       return;
     } else {
-      if (holder != route.doubted) route.doubts = 0;
+      if (holder != route.doubted) {
+        route.doubts = 0;
+        route.trouble.clear();
+      }
       Follow(event.route, &route, reply->revision, effects);
       route.at = ProcessAt{holder, host->address};
       for (const auto& [order, message] : std::exchange(route.waiting, {})) {
@@ -182,7 +198,7 @@ void Calls::LosePeer(const std::string& address, bool nothing_begun,
     if (lost == routes_.end()) continue;
     Route& route = lost->second;
     if (!route.at.has_value() || route.at->address != address) continue;
-    if (route.refused == 0) Doubt(&route);
+    if (route.refused == 0) Doubt(&route, /*gone=*/false);
     for (const auto& [order, message] : std::exchange(route.sent, {})) {
       if (nothing_begun && !messages_.at(message).told) {
         route.waiting.emplace(order, message);

@@ -345,6 +345,9 @@ Violation ApplyOrderChecker::JudgeRead(const ReadOperation& operation,
     }
   }
   expected.age = reply.age;
+  // Nodes before release 1.7 never set it.
+  expected.call_denied =
+      reply.call_denied && !model_.MayCall(caller, operation, reply.revision);
   if (expected.messages.has_value() && reply.messages.has_value()) {
     // The node adds these to the state's response.
     const auto& list = std::get<ListMessages>(operation);

@@ -53,6 +53,9 @@ class Model {
   // nullopt: its secret is nobody's.
   std::optional<Revision> SignatureAt(const Caller& caller,
                                       raft::Index at) const;
+  // Whether the caller may call the holders of the names that it reads.
+  bool MayCall(const Caller& caller, const ReadOperation& operation,
+               raft::Index at) const;
   bool MayRenewAt(const Caller& caller, SessionId session,
                   raft::Index at) const;
 

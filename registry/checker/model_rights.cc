@@ -239,13 +239,17 @@ ReadReply Model::ReadAs(const Caller& caller, const ReadOperation& operation,
     }
   }
   // Only a caller that may call a server may read the server's address.
+  if (!MayCall(caller, operation, at)) reply.hosts.clear();
+  return reply;
+}
+
+bool Model::MayCall(const Caller& caller, const ReadOperation& operation,
+                    raft::Index at) const {
+  const std::optional<Revision> by = SignatureAt(caller, at);
   Need calls =
       std::visit([](const auto& op) { return ReadNeeds(op); }, operation);
   calls.right = Right::kCall;
-  if (!Denied(by, calls, at).empty()) {
-    reply.hosts.clear();
-  }
-  return reply;
+  return by.has_value() && Denied(*by, calls, at).empty();
 }
 
 bool Model::MayRenewAt(const Caller& caller, SessionId session,

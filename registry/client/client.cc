@@ -153,6 +153,9 @@ void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
     if (check_.Owns(event.link)) OnLeaderNamed(event, effects);
     return;
   }
+  if (auto* failure = std::get_if<Failure>(&event.response.body)) {
+    AppendShortage(failure->short_of, &failure->detail);
+  }
   const bool download = std::exchange(lane->receiving_since, {}).has_value();
   const auto it = lane->outstanding.find(event.response.id);
   if (it == lane->outstanding.end()) return;
@@ -437,11 +440,7 @@ void Client::OnCallResponse(LaneState* lane, CallId id,
   } else if (const auto* failure = std::get_if<Failure>(&response.body);
              failure != nullptr && call.maybe_done) {
     // Refused before the log; an earlier attempt may be in it.
-    GiveUp(id, error,
-           failure->detail == kDiskFull
-               ? "the leader's disk is full, or a member's memory"
-               : failure->detail,
-           effects);
+    GiveUp(id, error, DetailOfRepeat(*failure), effects);
   } else if (error != Error::kSessionExpired) {
     Finish(id, std::move(response.body), effects);
   } else {

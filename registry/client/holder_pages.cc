@@ -66,6 +66,7 @@ std::optional<ReadReply> AllHolders::Take(ReadReply page) {
   // A watch from this revision sees every holder of the result leave.
   if (all_.revision == Revision()) all_.revision = page.revision;
   all_.age = std::max(all_.age, page.age);
+  all_.call_denied = all_.call_denied || page.call_denied;
   std::ranges::move(page.registrations, std::back_inserter(all_.registrations));
   std::ranges::move(page.hosts, std::back_inserter(all_.hosts));
   std::ranges::move(page.identities, std::back_inserter(all_.identities));

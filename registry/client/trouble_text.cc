@@ -34,4 +34,12 @@ std::string WordsFor(const Failure& failure) {
   return words;
 }
 
+std::string DetailOfRepeat(const Failure& failure) {
+  std::string_view detail = failure.detail;
+  const Shortage short_of = TakeShortage(&detail);
+  std::string text(detail == kDiskFull ? kDiskOrMemoryFull : detail);
+  AppendShortage(short_of, &text);
+  return text;
+}
+
 }  // namespace raregistry::registry

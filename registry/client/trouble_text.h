@@ -12,6 +12,8 @@ namespace raregistry::registry {
 std::string TroubleWith(const std::string& address, const LinkClosed& closed);
 // Describes the failure that a member has reported. Its address comes before.
 std::string WordsFor(const Failure& failure);
+// The detail of a refused command whose earlier attempt may have taken effect.
+std::string DetailOfRepeat(const Failure& failure);
 
 }  // namespace raregistry::registry
 

@@ -6,6 +6,7 @@
 #include "registry/calls/calls.h"
 #include "registry/http_api/call_sessions.h"
 #include "registry/protocol/protocol.h"
+#include "registry/text/plain_detail.h"
 #include "registry/text/results.h"
 
 namespace raregistry::registry {
@@ -139,6 +140,10 @@ constexpr TitleRule kTitleRules[] = {
     {.error = Error::kUnavailable,
      .contains = kServerRefused,
      .title = "the server that holds this name refused the call"},
+    {.error = Error::kUnavailable,
+     .equals = kServerGone,
+     .title = "the server that holds this name is gone, but its lease still "
+              "runs; try again after the name is released"},
     {.error = Error::kUnavailable,
      .contains = kServerUnreachable,
      .title = "this node cannot connect to the server that holds this name; "
@@ -303,6 +308,15 @@ constexpr TitleRule kTitleRules[] = {
 
 std::string_view TitleOf(Error error, std::string_view detail) {
   if (error == Error::kNotLeader) error = Error::kUnavailable;
+  const Shortage short_of = TakeShortage(&detail);
+  if (error == Error::kNoSpace && short_of != Shortage::kUnknown) {
+    // Python packages before 1.7 add the detail "disk" to a title without it.
+    return short_of == Shortage::kDisk
+               ? "the leader's disk is full; names can be looked up and "
+                 "released, but not added"
+               : "a member has reached its memory limit, although the leader's "
+                 "disk has space; names can be looked up and released";
+  }
   for (const TitleRule& rule : kTitleRules) {
     if (rule.error == error && (rule.equals.empty() || rule.equals == detail) &&
         detail.find(rule.contains) != detail.npos) {
@@ -347,8 +361,20 @@ HttpResponse Problem(int status, std::string_view error,
   HttpResponse response{.status = status, .type = "application/problem+json"};
   response.body = json.Take() + "\n";
   response.headers.emplace_back("Raregistry-Error", std::string(error));
+  if (status == 401)
+    response.headers.emplace_back("WWW-Authenticate", "Bearer");
   if (status == 503) response.headers.emplace_back("Retry-After", "1");
   return response;
+}
+
+// The detail names only the first check that has failed, so the title names the
+// permissions of the whole call.
+HttpResponse DeniedCall(std::string_view detail, bool to_actor) {
+  constexpr Error kError = Error::kPermissionDenied;
+  std::string title(TitleOf(kError, detail));
+  const std::string denial = DenialOfCall(detail, to_actor);
+  if (denial != detail) title += " (" + denial + ")";
+  return Problem(StatusOf(kError, detail), ToString(kError), detail, title);
 }
 
 }  // namespace
@@ -380,9 +406,6 @@ HttpResponse ErrorResponse(Error error, std::string_view detail, bool bare,
   HttpResponse response =
       Problem(StatusOf(error, detail), ToString(error), detail,
               TitleOf(error, detail), holder, age, identities);
-  if (response.status == 401) {
-    response.headers.emplace_back("WWW-Authenticate", "Bearer");
-  }
   if (bare) response.body.clear();
   return response;
 }
@@ -402,6 +425,9 @@ HttpResponse ServerErrorResponse(Error error, std::string_view detail) {
     return Problem(400, ToString(Error::kInvalid), detail,
                    "the `method` parameter is missing");
   }
+  if (error == Error::kPermissionDenied) {
+    return DeniedCall(detail, /*to_actor=*/false);
+  }
   // The name of an inactive actor is free.
   if (error == Error::kNotFound && detail == "key") {
     return Problem(
@@ -413,7 +439,9 @@ HttpResponse ServerErrorResponse(Error error, std::string_view detail) {
 
 HttpResponse ActorErrorResponse(Error error, std::string_view detail) {
   std::string_view title = "the actor call failed and had no effect";
-  if (error == Error::kPermissionDenied) return ErrorResponse(error, detail);
+  if (error == Error::kPermissionDenied) {
+    return DeniedCall(detail, /*to_actor=*/true);
+  }
   if (error == Error::kNotFound) title = "no program hosts this actor type";
   if (error == Error::kOutcomeUnknown) {
     title =

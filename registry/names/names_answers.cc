@@ -23,7 +23,9 @@ std::string DetailOf(const CallResult& result) {
 bool MayWorkLater(const CallResult& result) {
   const Error error = ErrorOf(result);
   if (error != Error::kNoSpace) return error == Error::kUnavailable;
-  const std::string detail = DetailOf(result);
+  const std::string text = DetailOf(result);
+  std::string_view detail = text;
+  TakeShortage(&detail);
   return detail == kDiskFull || detail.find(kTooManySessions) != detail.npos;
 }
 

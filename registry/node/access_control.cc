@@ -86,6 +86,26 @@ ReadReply AccessControl::Read(const StateMachine& state,
           .revision = state.applied()};
 }
 
+bool AccessControl::DeniesCall(const StateMachine& state,
+                               ConnectionId connection,
+                               const ReadOperation& operation) const {
+  if (state.accounts().anonymous_may_all() && !IsCaller(connection)) {
+    return false;
+  }
+  const auto* list = std::get_if<List>(&operation);
+  if (!std::holds_alternative<Lookup>(operation) &&
+      (list == nullptr || !list->range.one())) {
+    return false;
+  }
+  const std::optional<Revision> by = SignatureOf(state, connection);
+  const std::optional<AccountId> who =
+      by.has_value() ? state.accounts().OwnerOf(*by) : std::nullopt;
+  const Rules rules = RulesOf(operation);
+  Need need = rules.permission.need();
+  need.right = Right::kCall;
+  return who.has_value() && !Allows(state.accounts().at(*who).grants, need);
+}
+
 // In an outage an operator needs the status of a node that has restarted. The
 // secret in the node's own configuration gets it.
 Failure AccessControl::Refusal(const View& view, ConnectionId connection,

@@ -48,6 +48,9 @@ class AccessControl {
   ReadReply Read(const StateMachine& state, ConnectionId connection,
                  const ReadOperation& operation, bool identities,
                  size_t page_bytes) const;
+  // Whether the operation reads one name, which the client may not call.
+  bool DeniesCall(const StateMachine& state, ConnectionId connection,
+                  const ReadOperation& operation) const;
   // Why the request is refused; kOk if it is allowed.
   Failure Refusal(const View& view, ConnectionId connection,
                   const Need& need) const;

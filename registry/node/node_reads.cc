@@ -71,6 +71,9 @@ ReadReply Node::ReadFor(const WaitingRead& read) const {
   if (reply.messages.has_value()) {
     AddMessageTotals(std::get<ListMessages>(operation), &*reply.messages);
   }
+  reply.call_denied = reply.hosts.empty() && !reply.registrations.empty() &&
+                      behavior().states_causes() &&
+                      access_.DeniesCall(state_, read.connection, operation);
   const auto* queue = std::get_if<Queue>(&operation);
   if (queue != nullptr && queue->asks_for_kind() && reply.error == Error::kOk &&
       behavior().states_registry_kinds()) {

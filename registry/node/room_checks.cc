@@ -25,6 +25,13 @@ Failure TooMany(const std::string& which) {
   return {Error::kNoSpace, std::string(kTooManyMessages) + which};
 }
 
+Failure NoRoom(const Admission::View& view, Shortage short_of) {
+  const bool states = view.config.raft.behavior.states_causes();
+  return {.error = Error::kNoSpace,
+          .detail = std::string(kDiskFull),
+          .short_of = states ? short_of : Shortage::kUnknown};
+}
+
 // Names an actor, unless the sender may not know of it. Released programs show
 // the text, and their traces have it without this part.
 std::string WhereTheyWait(const Admission::View& view, ConnectionId sender,
@@ -106,7 +113,8 @@ Failure RefusalForRoom(const Admission::View& view, const Command& command) {
       return {.error = Error::kUnavailable,
               .detail = "the leader's disk is full, and it is handing over"};
     }
-    return {.error = Error::kNoSpace, .detail = std::string(kDiskFull)};
+    return NoRoom(
+        view, view.room == Room::kEnough ? Shortage::kMemory : Shortage::kDisk);
   }
   return {.error = Error::kOk};
 }
@@ -166,7 +174,7 @@ Failure RefusalForBacklogs(const Admission::View& view, ConnectionId sender,
 Failure RefusalForMessages(const Admission::View& view, ConnectionId sender,
                            const Command& command) {
   Failure accepted{Error::kOk};
-  Failure full{Error::kNoSpace, std::string(kDiskFull)};
+  Failure full = NoRoom(view, Shortage::kMemory);
   const auto uses = [&view](Revision origin, uint64_t percent) {
     return view.memory.ExceedsShare(
         view.memory_use(), view.state.messages().BytesFrom(origin), percent);

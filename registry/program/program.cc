@@ -202,8 +202,10 @@ void Program::Deliver(CallDone&& done, ProgramEffects* effects) {
     }
     // The cluster gives no session: Start is told why, Standby waits on.
     const auto* refusal = std::get_if<Failure>(&done.result);
+    servers_refusal_.reset();
     if (refusal != nullptr && (refusal->error == Error::kNoSpace ||
                                refusal->error == Error::kPermissionDenied)) {
+      servers_refusal_ = *refusal;
       for_names_.emplace_back(
           GiveUpWaiting{.why = refusal->detail,
                         .denied = refusal->error == Error::kPermissionDenied});

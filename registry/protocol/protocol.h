@@ -19,6 +19,7 @@
 #include "raft/base/version.h"
 #include "raft/io/raft_io.h"
 #include "registry/protocol/command.h"
+#include "registry/protocol/shortage.h"
 
 namespace raregistry::registry {
 
@@ -209,8 +210,14 @@ struct Failure {
   Error error = Error::kUnavailable;
   std::string detail;
   std::string leader_address;  // kNotLeader: a client address, or empty
+  Shortage short_of = {};      // kNoSpace with kDiskFull
   bool operator==(const Failure&) const = default;
-  RAREGISTRY_FIELDS(error, detail, leader_address)
+  template <typename F>
+  void Fields(F&& f) const {
+    f("error", error), f("detail", detail), f("leader_address", leader_address);
+    // Unknown before release 1.7: traces hold digests of this.
+    if (short_of != Shortage::kUnknown) f("short_of", short_of);
+  }
 };
 // The processes of a session that have lost a name to an operator or to another
 // process, from the requested revision up to `through`.

@@ -224,6 +224,9 @@ struct ReadReply {
   std::optional<HistoryPage> history = {};   // Changes with `newest`
   std::optional<MessagePage> messages = {};  // DueActors, ListMessages
   ReloadCause reload = {};                   // Changes that fail: kCompacted
+  // The read has found holders of one name, and the account may not call them.
+  // `hosts` is then empty, whether or not the holders are servers.
+  bool call_denied = false;
   bool operator==(const ReadReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -241,6 +244,7 @@ struct ReadReply {
     if (messages.has_value()) f("messages", messages);
     if (reload != ReloadCause::kUnknown) f("reload", reload);
     if (!identities.empty()) f("identities", identities);
+    if (call_denied) f("call_denied", call_denied);
   }
 };
 

@@ -4,6 +4,11 @@
 #include <cstdint>
 #include <iterator>
 
+#include "registry/protocol/accounts.h"
+#include "registry/protocol/protocol.h"
+#include "registry/protocol/records.h"
+#include "registry/protocol/rights.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -252,6 +257,7 @@ constexpr Rewording kRewordings[] = {
      "the server has too many pending messages"},
     {kPhrase, kAny, "its server cannot be reached at ",
      "cannot reach the server at "},
+    {kPhrase, kAny, "its server is gone", "the server is gone"},
     {kPhrase, kAny, "the connection to its server was lost",
      "the connection to the server was lost"},
     {kPhrase, kAny, "its server has not replied in time",
@@ -273,7 +279,61 @@ bool MatchesAt(const Rewording& row, Error error, std::string_view detail,
 
 }  // namespace
 
-std::string PlainDetail(Error error, std::string_view detail) {
+std::string_view Explain(Shortage shortage) {
+  if (shortage == Shortage::kDisk) return "the leader's disk is full";
+  if (shortage == Shortage::kMemory) {
+    return "a member has reached its memory limit";
+  }
+  return "the leader's disk or a member's memory is full";
+}
+
+std::string PlainShortage(std::string_view detail) {
+  const Shortage shortage = TakeShortage(&detail);
+  if (shortage == Shortage::kUnknown) return std::string(detail);
+  for (const std::string_view vague : {kDiskFull, kDiskOrMemoryFull}) {
+    if (!detail.ends_with(vague)) continue;
+    detail.remove_suffix(vague.size());
+    return std::string(detail).append(Explain(shortage));
+  }
+  return std::string(detail).append("; ").append(Explain(shortage));
+}
+
+std::string NeedOfCall(std::string_view registry, std::string_view key) {
+  return "needs " + ToString(Grant{.right = Right::kCall,
+                                   .registry = std::string(registry),
+                                   .prefix = std::string(key)});
+}
+
+std::string DenialOfCall(std::string_view detail, bool to_actor) {
+  constexpr std::string_view kRead = "needs read:";
+  constexpr std::string_view kCall = "needs call:";
+  const size_t at =
+      detail.starts_with(kWithoutSecret) ? kWithoutSecret.size() : 0;
+  std::string_view need = detail.substr(at);
+  const size_t end = need.find(", has ");
+  if (end == need.npos ||
+      !(need.starts_with(kRead) || need.starts_with(kCall))) {
+    return std::string(detail);
+  }
+  const std::string_view has = need.substr(end);
+  need = need.substr(kRead.size(), end - kRead.size());
+  std::string text =
+      std::string(detail.substr(0, at)).append(kCall).append(need);
+  if (to_actor) {
+    std::string other(need.substr(0, need.find(':')));
+    if (other.ends_with(kActorHostsSuffix)) {
+      other.resize(other.size() - kActorHostsSuffix.size());
+    } else {
+      other += kActorHostsSuffix;
+    }
+    text += " (besides call:" + other + ")";
+  }
+  return text.append(has);
+}
+
+std::string PlainDetail(Error error, std::string_view original) {
+  const std::string with_cause = PlainShortage(original);
+  const std::string_view detail = with_cause;
   std::string plain;
   size_t offset = 0;
   do {

@@ -1,6 +1,7 @@
 #include "registry/text/results.h"
 
 #include "raft/base/check.h"
+#include "registry/protocol/shortage.h"
 #include "registry/text/entries.h"
 
 namespace raregistry::registry {
@@ -113,11 +114,23 @@ void WriteTransferred(raft::NodeId leader, JsonWriter* json) {
   json->EndObject();
 }
 
+void WriteDetail(std::string_view detail, JsonWriter* json) {
+  const Shortage short_of = TakeShortage(&detail);
+  json->Key("detail").Text(detail);
+  if (short_of != Shortage::kUnknown) {
+    json->Key("short_of").Text(ToString(short_of));
+  }
+}
+
 void WriteErrorFields(std::string_view error, std::string_view detail,
                       const std::optional<Registration>& holder,
                       const SessionIdentities& identities, JsonWriter* json) {
   json->Key("error").Text(error);
-  json->Key("detail").Text(detail);
+  if (error == ToString(Error::kInvalid)) {
+    json->Key("detail").Text(detail);  // It may be a handler's own text.
+  } else {
+    WriteDetail(detail, json);
+  }
   if (holder.has_value()) {
     json->Key("holder");
     Write(*holder, json, "", identities);

@@ -51,6 +51,8 @@ void WriteAccountChanged(std::string_view account,
 // {"leader"}
 void WriteTransferred(raft::NodeId leader, JsonWriter* json);
 
+// "detail", and "short_of" if the detail has a Shortage, into an open object.
+void WriteDetail(std::string_view detail, JsonWriter* json);
 // "error", "detail" and, if there is one, "holder", into an open object.
 void WriteErrorFields(std::string_view error, std::string_view detail,
                       const std::optional<Registration>& holder,

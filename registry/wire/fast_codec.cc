@@ -314,7 +314,7 @@ template <typename Io>
 void Map(Io& io, Ref<Io, ReadReply> reply) {
   auto& [error, detail, revision, registrations, count, keys, more, registries,
          changes, sessions, hosts, age, backup, accounts, identities, history,
-         messages, reload] = reply;
+         messages, reload, call_denied] = reply;
   io.Require(registries.empty() && sessions.empty() && !backup &&
              accounts.empty() && !history && reload == ReloadCause::kUnknown);
   FieldsFromOne(io, error, detail, revision, registrations, count, keys, more);
@@ -324,6 +324,7 @@ void Map(Io& io, Ref<Io, ReadReply> reply) {
   io.Field(Wire::kHostsFieldNumber, hosts);
   io.Field(Wire::kIdentitiesFieldNumber, identities);
   io.Field(Wire::kMessagesFieldNumber, messages);
+  io.Field(Wire::kCallDeniedFieldNumber, call_denied);
   io.Require(IsKnown(error) && Ascend(identities) &&
              (!messages || messages->messages.size() == keys.size()));
 }

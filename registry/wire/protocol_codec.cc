@@ -168,6 +168,7 @@ void ToWire(const Failure& in, wire::ClientResponse* out) {
   failure->set_error(static_cast<uint32_t>(in.error));
   failure->set_detail(in.detail);
   failure->set_leader_address(in.leader_address);
+  failure->set_short_of(static_cast<uint32_t>(in.short_of));
 }
 void ToWire(const CommandReply& in, wire::ClientResponse* out) {
   registry::ToWire(in, out->mutable_command());
@@ -184,6 +185,7 @@ void ToWire(const ReadReply& in, wire::ClientResponse* out) {
   for (const std::string& key : in.keys) reply->add_keys(key);
   reply->set_more(in.more);
   reply->set_reload(static_cast<uint32_t>(in.reload));
+  reply->set_call_denied(in.call_denied);
   for (const RegistryInfo& info : in.registries) {
     auto* registry = reply->add_registries();
     registry->set_name(info.name);
@@ -290,6 +292,9 @@ bool FromWire(wire::ChangeMembersReply* in, ChangeMembersReply* out) {
 bool FromWire(wire::Failure* in, Failure* out) {
   out->detail = std::move(*in->mutable_detail());
   out->leader_address = std::move(*in->mutable_leader_address());
+  if (in->short_of() <= static_cast<uint32_t>(Shortage::kMemory)) {
+    out->short_of = static_cast<Shortage>(in->short_of());
+  }
   return registry::FromWire(in->error(), &out->error);
 }
 bool FromWire(wire::ReadReply* in, ReadReply* out) {
@@ -305,6 +310,7 @@ bool FromWire(wire::ReadReply* in, ReadReply* out) {
     out->keys.push_back(std::move(key));
   }
   out->more = in->more();
+  out->call_denied = in->call_denied();
   if (in->reload() <= static_cast<uint32_t>(ReloadCause::kOtherCluster)) {
     out->reload = static_cast<ReloadCause>(in->reload());
   }

@@ -1,6 +1,7 @@
 #include "tools/ctl/import_refusal.h"
 
 #include "registry/text/plain_detail.h"
+#include "registry/text/results.h"
 
 namespace raregistry::tools::registryctl {
 
@@ -37,7 +38,7 @@ void WriteRefusals(const std::vector<Refusal>& refusals, bool conflicts,
     json->Key("key").Text(line.entry.key);
     if (!conflicts) {
       json->Key("error").Text(ToString(refusal.error));
-      json->Key("detail").Text(refusal.detail);
+      registry::WriteDetail(refusal.detail, json);
     } else if (refusal.holder.has_value()) {
       json->Key("holder");
       Write(*refusal.holder, json);

@@ -11,6 +11,9 @@
 #include "net/tls/program_tls.h"
 #include "net/tls/secrets.h"
 #include "net/tls/tls_gate.h"
+#include "registry/text/plain_detail.h"
+#include "registry/text/results.h"
+#include "registry/text/secret_text.h"
 #include "tools/common/output.h"
 #include "tools/ctl/registryctl_command.h"
 
@@ -47,6 +50,30 @@ void PrintReply(const Invocation& ctl, const std::string& text) {
   }
 }
 
+// Reports a failed call. The error and the detail stay as scripts know them,
+// even where they hide that the `call` permission is missing.
+int ReportCall(const Invocation& ctl, const registry::MessageDone& done,
+               bool to_actor) {
+  using registry::Error;
+  std::string denial = done.text;
+  if (done.call_denied) {
+    denial = registry::NeedOfCall(ctl.word(0), ctl.word(1));
+  } else if (done.error == Error::kPermissionDenied) {
+    denial = registry::DenialOfCall(done.text, to_actor);
+  }
+  if (denial == done.text) return ctl.Report(done.error, done.text);
+  if (ctl.json()) {
+    PrintJsonObject([&](JsonWriter* json) {
+      registry::WriteErrorFields(
+          ToString(done.error), registry::HideSecrets(done.text), {}, {}, json);
+      json->Key("denial").Text(registry::HideSecrets(denial));
+    });
+  } else {
+    ctl.Report(Error::kPermissionDenied, denial);
+  }
+  return ExitCodeOf(done.error);
+}
+
 // Like `watch`, it outlasts outages once it has had a response.
 int WatchActor(const Invocation& ctl, net::CallPolicy policy,
                const std::string& method) {
@@ -73,7 +100,9 @@ int WatchActor(const Invocation& ctl, net::CallPolicy policy,
     const registry::SubscriptionChanged next = std::move(results.front());
     results.pop_front();
     const registry::MessageDone& result = next.result;
-    if (next.kind == Kind::kEnded) return ctl.Report(result.error, result.text);
+    if (next.kind == Kind::kEnded) {
+      return ReportCall(ctl, result, /*to_actor=*/true);
+    }
     if (next.kind == Kind::kResponse) give_up = raft::Time::Never();
     if (result.error == registry::Error::kOk) {
       PrintReply(ctl, result.text);
@@ -126,8 +155,9 @@ int RunCall(Invocation* ctl) {
   if (watch) return WatchActor(*ctl, *policy, *method);
   const registry::MessageDone reply = CallServer(*ctl, *policy, method);
   if (reply.error != registry::Error::kOk) {
-    const int code = ctl->Report(reply.error, reply.text);
-    if (reply.text == registry::kNoServer) {
+    const int code = ReportCall(*ctl, reply, method.has_value());
+    // A node before release 1.7 does not tell these two cases apart.
+    if (reply.text == registry::kNoServer && !reply.call_denied) {
       std::fprintf(stderr,
                    "  the holder is not a server, or your account lacks the "
                    "`call` permission\n");

@@ -326,7 +326,7 @@ int RunHealth(Invocation* ctl) {
     JsonWriter json;
     json.BeginObject();
     json.Key("healthy").Bool(failure == nullptr);
-    if (failure != nullptr) json.Key("detail").Text(failure->detail);
+    if (failure != nullptr) registry::WriteDetail(failure->detail, &json);
     json.EndObject();
     PrintJson(&json);
   } else if (failure != nullptr) {

@@ -22,8 +22,11 @@ class Error(Exception):
 
     `name` and `detail` are the `error` and `detail` fields of the node's response. Both
     are empty if there was no response. `holder` is the registration that the response
-    reports, or None.
+    reports, or None. `short_of` is "disk" or "memory" if the cluster reports that it
+    has run out of that resource, and is otherwise empty.
     """
+
+    short_of: str = ""
 
     def __init__(
         self,
@@ -82,7 +85,7 @@ class Unavailable(Error, ConnectionError):
 
 
 class NoSpace(Invalid, Unavailable):
-    """A quota is exhausted or the disk is full. The same call may succeed later."""
+    """A quota, the disk or the memory is exhausted. The call may succeed later."""
 
 
 class OutcomeUnknown(Error, TimeoutError):
@@ -169,6 +172,10 @@ _ERRORS = {
     "unavailable": Unavailable,
     "outcome_unknown": OutcomeUnknown,
 }
+_SHORTAGES = {
+    "disk": "the leader's disk is full",
+    "memory": "a member has reached its memory limit",
+}
 
 
 def encode(text: str) -> bytes:
@@ -239,23 +246,35 @@ def to_error(problem: Json, key: str) -> Error:
         text = "the cluster did not confirm the request"
     elif name == "session_expired":  # the title explains the HTTP API
         text = "the session has expired"
-    # The titles of these errors already express their detail.
-    if name not in ("not_found", "session_expired") and detail not in text:
+    short_of = str(problem.get("short_of", ""))
+    # The titles of these errors already express their detail, or correct it.
+    expressed = (
+        name in ("not_found", "session_expired")
+        or (name == "permission_denied" and "needs call:" in text)
+        or (name == "no_space" and bool(short_of))
+    )
+    if not expressed and detail not in text:
         text += f" ({detail})"
+    if name != "no_space" and short_of in _SHORTAGES:
+        text += f"; {_SHORTAGES[short_of]}"
     holder = problem.get("holder")
     kind = Refused if problem.get("from_handler") else _ERRORS.get(name, Invalid)
-    return kind(
+    error = kind(
         f"{key}: {text}" if key else text,
         name,
         to_registration(key, holder) if holder else None,
         detail,
     )
+    error.short_of = short_of
+    return error
 
 
 def unknown_outcome(cause: Error) -> OutcomeUnknown:
     """Returns the error for a change that any of its attempts may have applied."""
-    return OutcomeUnknown(
+    error = OutcomeUnknown(
         f"the change may or may not have been applied: {cause}",
         "outcome_unknown" if cause.name else "",
         detail=cause.detail,
     )
+    error.short_of = cause.short_of
+    return error

@@ -301,7 +301,9 @@ class Holds:
                 if clock.now >= min(end, give_up):
                     text = f"{hold.key}: the cluster did not confirm the lock"
                     cause = str(error).partition(": ")[2]
-                    raise Unavailable(f"{text}: {cause}", detail=error.detail) from None
+                    failure = Unavailable(f"{text}: {cause}", detail=error.detail)
+                    failure.short_of = error.short_of
+                    raise failure from None
 
     def _request_lock(
         self, hold: Hold, claim: Claim, end: float, queued: bool

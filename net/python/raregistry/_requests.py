@@ -176,7 +176,9 @@ def classify(exchange: Exchange, address: str) -> Union[Reply, Error]:
         # A proxy may have sent an idempotent request to another node first.
         repeated = result.proxied and request.method in ("PUT", "DELETE")
         if isinstance(error, OutcomeUnknown) or repeated:
-            return failure(str(error), error.name, detail=error.detail)
+            doubt = failure(str(error), error.name, detail=error.detail)
+            doubt.short_of = error.short_of
+            return doubt
         return error
     # A gateway's own error page does not say whether the node received the request.
     excerpt = result.body[:100].decode(errors="replace").strip()
