@@ -73,7 +73,8 @@ void Caller::Call(CallTarget target, std::string message,
                              .text = std::move(message),
                              .deadline = Now() + timeout,
                              .method = std::move(target.method),
-                             .relayed = target.relayed});
+                             .relayed = target.relayed,
+                             .host_crashes_max = target.host_crashes_max});
   transport_.Wake();
 }
 

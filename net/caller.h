@@ -6,6 +6,7 @@
 #define RAREGISTRY_NET_CALLER_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
@@ -37,6 +38,7 @@ struct CallTarget {
   std::string key;
   std::optional<std::string> method;
   std::optional<registry::RelayedCall> relayed = std::nullopt;
+  std::optional<uint64_t> host_crashes_max = std::nullopt;
 };
 
 // The first actor call without `relayed` opens a session for the receipts.

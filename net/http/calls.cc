@@ -52,7 +52,8 @@ std::optional<registry::HttpResponse> RefuseMethodOfStream(
 
 void ParseStream(const registry::HttpRequest& request,
                  registry::Parameters* parameters, HttpCall* call) {
-  parameters->Know({"registry", "key", "method", "output", "request"});
+  parameters->Know({"registry", "key", "method", "output", "request",
+                    "max_host_crashes", "after_crash"});
   if (!call->target.method.has_value()) {
     parameters->Refuse(
         "output=stream needs `method`, a Read method of an actor");
@@ -62,6 +63,22 @@ void ParseStream(const registry::HttpRequest& request,
       parameters->Refuse("use either the `request` parameter or a body");
     }
     call->message = *text;
+  }
+}
+
+void ParseCrashLimit(registry::Parameters* parameters, HttpCall* call) {
+  if (const auto limit = parameters->Count("max_host_crashes")) {
+    call->target.host_crashes_max = static_cast<uint64_t>(*limit);
+    if (!call->target.method.has_value()) {
+      parameters->Refuse(
+          "`max_host_crashes` is only for actors, with `method`");
+    }
+  }
+  call->after_crash = parameters->Flag("after_crash");
+  if (call->after_crash &&
+      (!call->subscribes || call->target.host_crashes_max != uint64_t{1})) {
+    parameters->Refuse(
+        "`after_crash` needs output=stream and max_host_crashes=1");
   }
 }
 
@@ -75,7 +92,7 @@ std::variant<HttpCall, registry::HttpResponse> ParseCall(
   const bool subscribes = output != nullptr && *output == "stream";
   parameters.Know({"registry", "key", "method", "timeout", "session",
                    "session_number", "sequence", "slot", "first", "output",
-                   "request"});
+                   "request", "max_host_crashes", "after_crash"});
   if (!subscribes && (output != nullptr || parameters.Has("request"))) {
     parameters.Refuse(
         "`output` and `request` are only for a subscription, with "
@@ -114,6 +131,7 @@ std::variant<HttpCall, registry::HttpResponse> ParseCall(
     call.target.method = *method;
   }
   if (subscribes) ParseStream(request, &parameters, &call);
+  ParseCrashLimit(&parameters, &call);
   call.identity = registry::ReadCallIdentity(request.secret, &parameters);
   if (parameters.refusal().has_value()) return *parameters.refusal();
   return call;
@@ -137,16 +155,18 @@ std::string HttpCalls::WhyDenied(const std::string& secret,
          registry::WhyDenied(grants, need);
 }
 
+// FORMAT: the Python client recognizes this text.
+registry::MessageDone HttpCalls::RefusalWhileStopping() {
+  return {.error = registry::Error::kUnavailable,
+          .text = std::string(registry::kNotRelayed) + "it is shutting down"};
+}
+
 void HttpCalls::Call(HttpCall call, Respond respond) {
   const raft::Time deadline = Now() + call.timeout;
   const auto running = std::make_shared<Running>(
       Running{std::move(call), std::move(respond), deadline});
   ++unfinished_;
-  if (stopping_) {
-    return Finish(*running, {.error = registry::Error::kUnavailable,
-                             .text = std::string(registry::kNotRelayed) +
-                                     "it is shutting down"});
-  }
+  if (stopping_) return Finish(*running, RefusalWhileStopping());
   Authorize(*running, [this, running](const registry::MessageDone& verdict) {
     if (verdict.error != registry::Error::kOk) return Finish(*running, verdict);
     const auto& identity = running->identity;

@@ -25,6 +25,7 @@ struct HttpCall {
   raft::Duration timeout;
   std::optional<registry::CallIdentity> identity = std::nullopt;
   bool subscribes = false;
+  bool after_crash = false;  // as in registry::Subscribe
 };
 // Returns the call, or the response that rejects the request. `has_account`
 // says that the request's secret is valid.
@@ -56,6 +57,7 @@ class HttpCalls {
   // The node is stopping. The calls that have begun continue.
   void RefuseNewCalls() { stopping_ = true; }
   bool stopping() const { return stopping_; }
+  static registry::MessageDone RefusalWhileStopping();
   size_t unfinished() const { return unfinished_; }
 
  private:

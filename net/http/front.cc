@@ -144,6 +144,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   void FinishCalls(std::function<void()> done) {
     loop_.Post([this, done = std::move(done)]() mutable {
       calls_.RefuseNewCalls();
+      subscriptions_.OnNodeStops();
       calls_finished_ = std::move(done);
       finish_calls_by_ = Now() + registry::kCallTimeout;
     });

@@ -34,10 +34,18 @@ void HttpSubscriptions::Postpone(registry::HttpRequestId id,
 void HttpSubscriptions::OnRequest(registry::HttpRequestId id, HttpCall call) {
   streams_.Add(id);
   secrets_[id] = call.secret;
-  const registry::Subscribe subscribe{registry::SubscriptionId(id.value()),
-                                      call.target.registry, call.target.key,
-                                      call.target.method.value_or(""),
-                                      std::move(call.message)};
+  if (call.target.host_crashes_max == uint64_t{1}) {
+    guarded_.insert(id);
+    if (calls_->stopping()) return OnNodeStops();
+  }
+  const registry::Subscribe subscribe{
+      .subscription = registry::SubscriptionId(id.value()),
+      .type = call.target.registry,
+      .key = call.target.key,
+      .method = call.target.method.value_or(""),
+      .request = std::move(call.message),
+      .host_crashes_max = call.target.host_crashes_max,
+      .after_crash = call.after_crash};
   calls_->Authorize(
       call, [this, id, subscribe](const registry::MessageDone& verdict) {
         using Kind = registry::SubscriptionChanged::Kind;
@@ -50,6 +58,12 @@ void HttpSubscriptions::OnRequest(registry::HttpRequestId id, HttpCall call) {
         }
         OnChanged({{subscribe.subscription}, Kind::kEnded, verdict});
       });
+}
+
+void HttpSubscriptions::OnNodeStops() {
+  for (const registry::HttpRequestId id : std::exchange(guarded_, {})) {
+    Postpone(id, HttpCalls::RefusalWhileStopping());
+  }
 }
 
 void HttpSubscriptions::OnChanged(
@@ -68,7 +82,10 @@ void HttpSubscriptions::OnChanged(
   for (const registry::SubscriptionId subscription : changed.subscriptions) {
     const registry::HttpRequestId id(subscription.value());
     streams_.OnEvent(id, event, now);
-    if (event->last) secrets_.erase(id);
+    if (event->last) {
+      secrets_.erase(id);
+      guarded_.erase(id);
+    }
     PerformEffects();
   }
   wake_();  // Streams and connections may have new deadlines.
@@ -77,6 +94,7 @@ void HttpSubscriptions::OnChanged(
 void HttpSubscriptions::OnConnectionLost(registry::HttpRequestId id) {
   const auto secret = secrets_.extract(id);
   if (secret.empty()) return;
+  guarded_.erase(id);
   streams_.Remove(id);
   clients_->Unsubscribe(secret.mapped(), registry::SubscriptionId(id.value()));
 }

@@ -5,6 +5,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 
 #include "net/http/calls.h"
@@ -28,6 +29,8 @@ class HttpSubscriptions {
   void OnConnectionLost(registry::HttpRequestId id);
   void OnReaderCaughtUp(registry::HttpRequestId id);
   void OnTime();
+  // Follows HttpCalls::RefuseNewCalls.
+  void OnNodeStops();
   raft::Time NextDeadline() const { return streams_.NextDeadline(); }
 
  private:
@@ -42,6 +45,9 @@ class HttpSubscriptions {
   const std::function<void()> wake_;
   registry::SubscriptionStreams streams_;
   std::map<registry::HttpRequestId, std::string> secrets_;
+  // The subscriptions with max_host_crashes=1. Their clients take a connection
+  // that just closes for a crash, so they are told of an orderly stop.
+  std::set<registry::HttpRequestId> guarded_;
 };
 
 }  // namespace raregistry::net

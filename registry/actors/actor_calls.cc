@@ -119,8 +119,10 @@ uint64_t ActorCalls::Add(StartMessage&& start, Env* env) {
       calls_.end(), number,
       Call{start.message, id, std::move(method), std::move(start.text),
            env->now, start.deadline, nested, start.promised});
+  Call& call = added->second;
+  call.crashes_max =
+      start.host_crashes_max.value_or(env->options.host_crashes_max);
   if (start.relayed.has_value()) {
-    Call& call = added->second;
     call.relayed_for = start.relayed->session;
     call.slot = start.relayed->slot;
     call.sequence = start.relayed->sequence;
@@ -186,6 +188,7 @@ void ActorCalls::SendWaiting(RouteId id, Route* route, bool has_turn,
     return;
   }
   if (!RenewIfOld(id, route, env)) return;
+  if (polls() && HandBack(*route, env)) return Pump(id, env);
   Type& type = types_.at(route->type);
   // A nested call ignores the window, whose calls may wait for its handler to
   // end.

@@ -48,12 +48,17 @@ class ActorCalls {
     SessionId suspect;  // a host whose connection has closed, and may be alive
     bool parked = false;   // the suspect held a poll that `renews`
     uint32_t excused = 0;  // deaths of such hosts, which `count` omits
+    // A death was excused, although the limit is 1. Until its next response,
+    // the poll is sent only to `approved`, and is otherwise handed back.
+    bool guarded = false;
+    Pid approved;
   };
   struct PollResult {
     MessageDone done;
     bool unchanged = false;
     bool had_digest = false;  // in the attempt that got the response
     Crashes crashes;
+    std::optional<ProcessAt> handed_back;  // the actor that needs an approval
   };
 
   explicit ActorCalls(ActorChannel channel = ActorChannel::kCalls)
@@ -71,6 +76,8 @@ class ActorCalls {
   bool IsRetrying(uint64_t poll) const {
     return calls_.contains(poll) && !calls_.at(poll).renews;
   }
+  // Whether the poll's host has died or may have died, and the poll goes on.
+  bool HasLostHost(uint64_t poll) const;
   // Ignores a poll that has finished.
   void AbandonPoll(uint64_t number, Env* env);
   std::vector<PollResult> TakePollResults() {
@@ -113,6 +120,7 @@ class ActorCalls {
     bool in_doubt = false;  // an attempt has ended with an unknown result
     SessionId relayed_for;  // if set, that session owns the slot and sequence
     Crashes crashes;
+    uint64_t crashes_max = 0;
     uint64_t digest = 0;  // of a poll, until an attempt ends
     bool renews = false;  // likewise
   };
@@ -219,8 +227,11 @@ class ActorCalls {
                              Env* env);
   void OnNoHost(RouteId id, Route* route, const HostList& hosts, Env* env);
   void OnNoAddress(RouteId id, Route* route, Env* env);
-  // Returns whether it has excused a death.
+  // Returns whether a poll has become guarded.
   bool CountCrashes(Route* route, SessionId holder, Env* env);
+  // Ends the guarded polls that lack an approval. Returns whether there were
+  // any.
+  bool HandBack(const Route& route, Env* env);
   void OnActivation(RouteId id, const MessageAnswered& response, Env* env);
   void OnLinkLost(const std::string& address, bool in_doubt, Env* env);
   void CheckLink(const std::string& address, Env* env);

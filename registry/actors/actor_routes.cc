@@ -203,14 +203,15 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   const ReadReply* reply = ReplyOrRetry(id, result, env);
   if (reply == nullptr) return;
   Route* route = &routes_.at(id);
-  const bool excused = CountCrashes(
+  const bool guarded = CountCrashes(
       route,
       reply->registrations.empty() ? SessionId()
                                    : reply->registrations.front().pid.session,
       env);
   if (route->waiting.empty()) return EraseRoute(id);
-  // Hosts are often killed together, and the next death would be final.
-  if (excused && env->options.host_crashes_max == 1) {
+  // Hosts are often killed together, and the next death would be final. The
+  // members also need a moment to notice that a voter has died.
+  if (guarded) {
     pauses_.emplace(env->now + kRelocateDelay.longest, id.value());
     return;
   }
@@ -261,7 +262,7 @@ void ActorCalls::OnNoAddress(RouteId id, Route* route, Env* env) {
 // call cannot know whether it was the cause.
 bool ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
   if (!route->cut_off) return false;
-  bool excused = false;
+  bool guarded = false;
   route->cut_off = !route->sent.empty();
   for (auto next = route->waiting.begin(); next != route->waiting.end();) {
     const uint64_t number = *next++;
@@ -276,16 +277,38 @@ bool ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
     // one too, and that counts.
     if (call.crashes.parked) {
       ++call.crashes.excused;
-      excused = true;
+      if (call.crashes_max == 1) guarded = call.crashes.guarded = true;
       continue;
     }
-    if (++call.crashes.count != env->options.host_crashes_max) continue;
+    if (++call.crashes.count != call.crashes_max) continue;
     Fail(number, Error::kOutcomeUnknown,
-         absl::StrCat("its host has crashed ", call.crashes.count,
-                      " times during the call, which may be the cause"),
+         absl::StrCat("its host has crashed ",
+                      call.crashes.count == 1
+                          ? "once"
+                          : absl::StrCat(call.crashes.count, " times"),
+                      " during the call, which may be the cause"),
          env);
   }
-  return excused;
+  return guarded;
+}
+
+bool ActorCalls::HasLostHost(uint64_t poll) const {
+  const auto found = calls_.find(poll);
+  if (found == calls_.end()) return false;
+  const Crashes& crashes = found->second.crashes;
+  return crashes.guarded || crashes.suspect != SessionId();
+}
+
+bool ActorCalls::HandBack(const Route& route, Env* env) {
+  const size_t before = route.waiting.size();
+  for (auto next = route.waiting.begin(); next != route.waiting.end();) {
+    const uint64_t number = *next++;
+    const Crashes& crashes = calls_.at(number).crashes;
+    if (!crashes.guarded || crashes.approved == route.at.process) continue;
+    Finish(number, Error::kUnavailable, "", env);
+    poll_results_.back().handed_back = route.at;
+  }
+  return route.waiting.size() < before;
 }
 
 void ActorCalls::ReadHostList(const std::string& name, Type* type, Env* env) {

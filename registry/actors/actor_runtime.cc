@@ -116,6 +116,8 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
                   ? calls
                   : subscriptions.polls())
           .OnResponse(response, &env);
+    case kGuardMajority:
+      return subscriptions.OnGuardResponse(response, &env);
     case kEvict:
       return eviction.OnResponse(response, &env);
     case kLoad:

@@ -55,7 +55,8 @@ struct RequestTag {
     kDue,
     kTake,
     kReadDelivery,
-    kEndDelivery,  // Deliveries
+    kEndDelivery,    // Deliveries
+    kGuardMajority,  // MajorityGuard
   };
   Purpose purpose = Purpose::kLocate;
   uint64_t id = 0;

@@ -65,12 +65,16 @@ struct ActorsOptions {
   // permission. Program uses its session's lease.
   raft::Duration route_lifetime = raft::Millis(10'000);
   // A call ends when so many hosts have died with it. 0 means no limit.
+  // With 1, subscriptions also spare the majority (majority_guard.h).
   uint64_t host_crashes_max = 3;
   // Subscribers are told of an outage that has lasted this long.
   raft::Duration poll_timeout = raft::Millis(5'000);
   raft::Duration hung_after = raft::Millis(5'000);  // of a running handler
   // For simulations: the library of this cluster version is emulated.
   raft::Version library = raft::kNewestVersion;
+  // For simulations: as in release 1.6, false keeps HostActors::without_node
+  // out of the host's entry.
+  bool lists_without_node = true;
   size_t patch_from_bytes = 256;  // smaller states are always logged whole
   // Reads that finish within this time are confirmed together. The default
   // joins those of one turn of the event loop.
@@ -134,6 +138,10 @@ struct Subscribe {
   // The same subscriber's subscription with its previous request, whose
   // Unsubscribe follows.
   SubscriptionId replaces = {};
+  std::optional<uint64_t> host_crashes_max = std::nullopt;  // see StartMessage
+  // The subscriber has lost its previous relay, which may have been embedded in
+  // the actor's host. The subscription begins as if its host had crashed.
+  bool after_crash = false;
   bool operator==(const Subscribe&) const = default;
   RAREGISTRY_FIELDS(subscription, type, key, method, request)
 };

@@ -71,10 +71,11 @@ void HostEntry::Advance(ActorEnvironment* env) {
   replaced_ = std::exchange(last_registered_, ++env->last_process);
   listed_health_ = health_;
   const Lookup list = LookupOfHosts(type_);
+  std::string value = env->identity + marks_;
+  if (without_node_ && env->options.lists_without_node) value += kNodelessMark;
+  value += HealthMark(health_);
   Send(Step::kRegister, kHostSession,
-       Register{list.registry, list.key,
-                env->identity + marks_ + std::string(HealthMark(health_)),
-                last_registered_},
+       Register{list.registry, list.key, std::move(value), last_registered_},
        env);
 }
 

@@ -23,6 +23,7 @@ class HostEntry {
         marks_(HostMarks(settings.durable, settings.methods) +
                std::string(settings.delivery_threads > 0 ? kMessagesMark : "")),
         durable_(settings.durable),
+        without_node_(settings.without_node),
         checks_version_(settings.durable) {}
 
   // Sends the next request, if one is due.
@@ -63,6 +64,7 @@ class HostEntry {
   HostHealth health_ = HostHealth::kHealthy;
   std::optional<HostHealth> listed_health_;
   bool durable_;
+  bool without_node_;
   bool checks_version_;
   bool withdrawn_ = false;
   int registries_ = 0;  // how many of the two are known to exist

@@ -38,6 +38,8 @@ void ParseHostEntry(std::string_view value, ListedHost* host) {
       host->durable = word == " durable";
     } else if (word.starts_with(kMethodsMark)) {
       host->methods = word.substr(kMethodsMark.size());
+    } else if (word == kNodelessMark) {
+      host->without_node = true;
     }
   }
 }

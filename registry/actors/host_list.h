@@ -1,7 +1,8 @@
 // The hosts of an actor type, and their ranking for a key.
 //
 // FORMAT: the value of a host's entry is a list of words:
-//   IDENTITY [durable|volatile] [methods=HASHES] [stuck|failing]
+//   IDENTITY [durable|volatile] [methods=HASHES] [messages] [nodeless]
+//   [stuck|failing]
 // Release 1.3 writes only the first, and takes the whole value as the identity.
 #ifndef RAREGISTRY_REGISTRY_ACTORS_HOST_LIST_H_
 #define RAREGISTRY_REGISTRY_ACTORS_HOST_LIST_H_
@@ -32,6 +33,7 @@ struct ListedHost {
   std::optional<bool> durable = {};
   std::optional<std::string> methods = {};  // their hashes
   HostHealth health = HostHealth::kHealthy;
+  bool without_node = false;  // it says that its program embeds no node
 
   // Both are false if the host does not list its methods.
   bool Offers(std::string_view method) const;
@@ -43,6 +45,7 @@ struct ListedHost {
 using HostList = std::vector<ListedHost>;  // in order of registration
 
 inline constexpr std::string_view kMessagesMark = " messages";  // it takes them
+inline constexpr std::string_view kNodelessMark = " nodeless";
 std::string HostMarks(bool durable, const std::vector<std::string>& methods);
 std::string_view HealthMark(HostHealth health);
 // If so, the volatile hosts serve nothing, because they ignore stored states.

@@ -30,26 +30,31 @@ constexpr Backoff kCrashPause{raft::Millis(1'000), raft::Millis(32'000)};
 }  // namespace
 
 void Subscriptions::Add(Subscribe&& subscribe, Env* env) {
+  const uint64_t crashes_max =
+      subscribe.host_crashes_max.value_or(env->options.host_crashes_max);
   const auto [entry, is_new] = topic_of_.try_emplace(
       {std::move(subscribe.type), std::move(subscribe.key),
-       std::move(subscribe.method), std::move(subscribe.request)},
+       std::move(subscribe.method), std::move(subscribe.request), crashes_max},
       ++last_number_);
   const uint64_t id = entry->second;
   Topic& topic = topics_[id];
   if (is_new) topic.target = entry->first;
+  bool after_crash = subscribe.after_crash;
   if (is_new && subscribers_.contains(subscribe.replaces)) {
     const Topic& old = topics_.at(subscribers_.at(subscribe.replaces).topic);
     topic.responded = old.responded;
     topic.crashes.excused = old.crashes.excused;
     topic.paused_for = old.paused_for;
+    after_crash |= old.crashes.guarded || polls_.HasLostHost(old.poll);
   }
+  if (is_new) topic.crashes.guarded = after_crash && crashes_max == 1;
   topic.subscribers.emplace(last_number_, subscribe.subscription);
   subscribers_[subscribe.subscription] = {id, last_number_};
   // A poll for earlier newcomers is never interrupted, or a steady stream of
   // newcomers would get nothing. Nor is a retry, whose crashes would be
   // forgotten.
   const bool serves_newcomers = topic.poll != 0 && topic.covered > topic.served;
-  if (!serves_newcomers && topic.failures == 0 &&
+  if (!serves_newcomers && topic.failures == 0 && !topic.asks_guard &&
       !polls_.IsRetrying(topic.poll)) {
     Poll(id, &topic, env);
   }
@@ -83,6 +88,8 @@ void Subscriptions::Poll(uint64_t id, Topic* topic, Env* env) {
   const Target& target = topic->target;
   topic->covered = topic->subscribers.rbegin()->first;
   topic->polled = env->now;
+  // A guarded poll is a retry, so it is not parked, and its crash counts.
+  const bool retries = topic->crashes.guarded;
   const uint64_t poll = polls_.StartPoll(
       {.message = MessageId(id),
        .registry = target.type,
@@ -90,9 +97,11 @@ void Subscriptions::Poll(uint64_t id, Topic* topic, Env* env) {
        .text = target.request,
        .deadline = env->now + env->options.poll_timeout,
        .method = target.method,
-       .relayed = identity},
-      topic->has_newcomer() ? 0 : topic->digest,
-      /*renews=*/topic->responded && topic->failures == 0, topic->crashes, env);
+       .relayed = identity,
+       .host_crashes_max = target.crashes_max},
+      retries || topic->has_newcomer() ? 0 : topic->digest,
+      /*renews=*/topic->responded && topic->failures == 0 && !retries,
+      topic->crashes, env);
   polls_.AbandonPoll(std::exchange(topic->poll, poll), env);
 }
 
@@ -119,6 +128,24 @@ void Subscriptions::Settle(Env* env) {
     }
   }
   polls_.Settle(env);
+  guard_.Settle(env);
+}
+
+void Subscriptions::OnGuardResponse(const ClusterResponse& response, Env* env) {
+  for (MajorityGuard::Verdict& verdict : guard_.OnResponse(response, env)) {
+    const auto found = topics_.find(verdict.topic);
+    if (found == topics_.end()) continue;
+    Topic& topic = found->second;
+    topic.asks_guard = false;
+    if (verdict.why_wait.has_value()) {
+      Wait(verdict.topic,
+           {.error = Error::kUnavailable, .text = *std::move(verdict.why_wait)},
+           kPollBackoff.Doubled(topic.failures), env);
+    } else {
+      topic.crashes.approved = verdict.actor.process;
+      Poll(verdict.topic, &topic, env);
+    }
+  }
 }
 
 void Subscriptions::OnResult(ActorCalls::PollResult result, Env* env) {
@@ -127,6 +154,11 @@ void Subscriptions::OnResult(ActorCalls::PollResult result, Env* env) {
   if (found == topics_.end()) return;
   Topic& topic = found->second;
   topic.poll = 0;
+  if (result.handed_back.has_value()) {
+    topic.crashes = result.crashes;
+    topic.asks_guard = true;
+    return guard_.Ask(id, topic.target.type, *std::move(result.handed_back));
+  }
   // The only hosts that have the method may be restarting.
   if (topic.responded && topic.failures < kMissingMethodRetries &&
       result.done.error == Error::kInvalid &&
@@ -152,6 +184,7 @@ void Subscriptions::Wait(uint64_t id, MessageDone why, raft::Duration pause,
                          Env* env) {
   Topic& topic = topics_.at(id);
   topic.served = 0;
+  topic.crashes.approved = Pid();
   ++topic.failures;
   Tell(topic, std::exchange(topic.waiting, last_number_), last_number_,
        SubscriptionChanged::Kind::kWaiting, std::move(why), env);
@@ -220,9 +253,9 @@ void Subscriptions::Erase(uint64_t id, Env* env) {
 }
 
 raft::Time Subscriptions::NextDeadline() const {
-  return std::min(polls_.NextDeadline(), pauses_.empty()
-                                             ? raft::Time::Never()
-                                             : pauses_.begin()->first);
+  return std::min(
+      {polls_.NextDeadline(), guard_.NextDeadline(),
+       pauses_.empty() ? raft::Time::Never() : pauses_.begin()->first});
 }
 
 }  // namespace raregistry::registry

@@ -9,9 +9,23 @@
 
 #include "gtest/gtest.h"
 #include "registry/actors/actor_hosting.h"
+#include "registry/protocol/counters.h"
 
 namespace raregistry::registry {
 namespace {
+
+// Node 1 responds, and reaches the voters up to `reached`.
+StatusReply StatusOfThree(uint8_t reached) {
+  StatusReply status{.node = raft::NodeId{1}};
+  for (uint8_t slot = 1; slot <= 3; ++slot) {
+    const raft::NodeId node{slot};
+    status.members.push_back({node});
+    if (slot == 1) continue;
+    AddCounter(&status, counters::kPeerReached, slot <= reached ? 1 : 0,
+               ToString(node));
+  }
+  return status;
+}
 
 class PollTest : public testing::Test {
  protected:
@@ -121,6 +135,12 @@ class PollTest : public testing::Test {
       }
     }
     subscriptions_.polls().OnLink(HostOpened{address}, &env_);
+  }
+  // Responds to the two requests of MajorityGuard.
+  void ShowCluster(const CallResult& status = StatusOfThree(3),
+                   const CallResult& hosts = ReadReply{}) {
+    subscriptions_.OnGuardResponse(Respond(hosts), &env_);
+    subscriptions_.OnGuardResponse(Respond(status), &env_);
   }
   std::vector<uint64_t> Told(Kind kind) {
     std::vector<uint64_t> told;
@@ -245,6 +265,7 @@ TEST_F(PollTest, RepeatedDeathsDuringParkedPollsCauseAPause) {
   for (int crash = 1; crash <= 3; ++crash) {
     Pass(10);
     Kill(Sent(), crash);
+    ShowCluster();
     Reply(Sent(), "x");
     EXPECT_EQ(Told(Kind::kWaiting).size(), crash == 3 ? 1U : 0U);
   }
@@ -277,7 +298,77 @@ TEST_F(PollTest, AKillDuringAChangeOfTheRequestDoesNotCount) {
       &env_);
   subscriptions_.Remove(SubscriptionId(1), &env_);
   Kill(Sent(), 1);
+  ShowCluster();
   Reply(Sent(), "y");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{2});
+}
+
+// The subscriber has a limit of one crash, and its host has been killed.
+class GuardedPollTest : public PollTest {
+ protected:
+  GuardedPollTest() {
+    env_.options.host_crashes_max = 1;
+    env_.calls.silence = raft::Millis(60'000);
+    env_.options.route_lifetime = raft::Millis(60'000);
+    Watch(1);
+    FindHolder();
+    Reply(Sent(), "x");
+    Told(Kind::kResponse);
+    Pass(10);
+    Kill(Sent(), 1);
+  }
+  void ExpectNoPoll() {
+    for (const auto& sent : Take<SendActorRequest>()) {
+      EXPECT_FALSE(sent.request.actor.has_value());
+    }
+  }
+};
+
+TEST_F(GuardedPollTest, OnlyAStatusWithAllVotersLetsItResume) {
+  StatusReply stalled = StatusOfThree(3);
+  AddCounter(&stalled, counters::kStalled, 1, ToString(raft::NodeId{2}));
+  const Failure denied{Error::kPermissionDenied};
+  for (const CallResult& status : std::vector<CallResult>{
+           StatusOfThree(2), stalled, StatusReply{}, Failure{}, denied}) {
+    ShowCluster(status);
+    ExpectNoPoll();
+    Pass(1'000);
+  }
+  EXPECT_EQ(Told(Kind::kWaiting), Subscribers{1});
+  StatusReply with_learner = StatusOfThree(2);
+  with_learner.members.back().after = raft::Standing::kLearner;
+  ShowCluster(with_learner, /*hosts=*/denied);
+  Reply(Sent(), "x");
+  EXPECT_EQ(Told(Kind::kResponse), Subscribers{1});
+}
+
+TEST_F(GuardedPollTest, AnApprovalHoldsForOneHostOnly) {
+  ShowCluster();
+  Reply(Sent(), "", CallOutcome::kNoProcess);
+  FindHolder("b");
+  ExpectNoPoll();
+  ShowCluster(StatusOfThree(2));
+  EXPECT_EQ(Told(Kind::kWaiting), Subscribers{1});
+}
+
+TEST_F(GuardedPollTest, NewcomersAndChangedRequestsWaitToo) {
+  Watch(2);
+  subscriptions_.Add(
+      {SubscriptionId(3), "rooms", "r", "get", "after x", SubscriptionId(1)},
+      &env_);
+  ShowCluster(StatusOfThree(2));
+  ExpectNoPoll();
+  EXPECT_EQ(Told(Kind::kWaiting), (Subscribers{1, 2, 3}));
+}
+
+TEST_F(GuardedPollTest, ASubscriberWithAnotherLimitDoesNotWait) {
+  subscriptions_.Add({.subscription = SubscriptionId(2),
+                      .type = "rooms",
+                      .key = "r",
+                      .method = "get",
+                      .host_crashes_max = 3},
+                     &env_);
+  Reply(Sent(), "x");
   EXPECT_EQ(Told(Kind::kResponse), Subscribers{2});
 }
 

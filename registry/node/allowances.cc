@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "registry/protocol/members.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -40,7 +42,7 @@ bool IsMajorityAtRisk(const LeaderView& view, raft::Index crash) {
       ++missing;
     }
   }
-  return missing > 0 && voters - missing <= voters / 2 + 1;
+  return MajorityNeedsAll(voters, missing);
 }
 
 }  // namespace

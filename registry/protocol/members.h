@@ -2,6 +2,7 @@
 #ifndef RAREGISTRY_REGISTRY_PROTOCOL_MEMBERS_H_
 #define RAREGISTRY_REGISTRY_PROTOCOL_MEMBERS_H_
 
+#include <cstddef>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,12 @@ std::vector<MemberStatus> WithoutWildcards(std::vector<MemberStatus> members,
 raft::Membership FirstMembers(const std::vector<MemberStatus>& members);
 // In order of id.
 std::vector<MemberStatus> StatusOf(const raft::Membership& members);
+
+// Whether a voter is missing, and the majority needs all others. Code that may
+// crash its process must then avoid the processes that embed a node.
+inline bool MajorityNeedsAll(size_t voters, size_t missing) {
+  return missing > 0 && voters - missing <= voters / 2 + 1;
+}
 
 }  // namespace raregistry::registry
 

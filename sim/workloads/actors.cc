@@ -76,6 +76,10 @@ class ActorsWorkload : public ProgramWorkload {
     if (const std::optional<uint32_t> leader = cluster_->leader()) {
       hosting_.leader_time = cluster_->replica(*leader)->node().cluster_time();
     }
+    hosting_.node_stays_down = false;
+    for (uint32_t node = 0; node < cluster_->size(); ++node) {
+      hosting_.node_stays_down |= !cluster_->up(node);
+    }
     const Instant now = hosting_.world->scheduler->now();
     Finding finding = operator_ == nullptr ? Finding() : operator_->Unsettled();
     if (finding.checker == "never_lost") {

@@ -517,6 +517,8 @@ struct Options {
   std::chrono::milliseconds actor_lease = std::chrono::seconds(3);
   // A call to an actor ends with kOutcomeUnknown when so many hosts have
   // crashed while they had it, because it may be the cause. 0 means no limit.
+  // With 1, a subscription whose host has crashed also waits while another
+  // crash could cost the cluster its majority.
   size_t max_host_crashes = 3;
 };
 

@@ -57,6 +57,9 @@ class Client:
     - `machine` and `program` identify this holder to other programs
       (RAREGISTRY_MACHINE, RAREGISTRY_PROGRAM). They default to the host name and
       "script[pid]".
+    - `max_host_crashes` is the number of crashed hosts after which a call to an actor
+      or a subscription ends. The default is 3, and 0 means no limit. Nodes before
+      release 1.7 refuse this option.
     """
 
     def __init__(
@@ -69,9 +72,11 @@ class Client:
         secret: Optional[str] = None,
         machine: Optional[str] = None,
         program: Optional[str] = None,
+        max_host_crashes: Optional[int] = None,
     ) -> None:
+        identity = own_identity(machine, program)
         self._core = ClientCore(
-            endpoints, lease, timeout, tls, secret, own_identity(machine, program)
+            endpoints, lease, timeout, tls, secret, identity, max_host_crashes
         )
 
     def __enter__(self) -> Client:

@@ -85,9 +85,17 @@ class ClientCore:
         tls: Optional[Directory],
         secret: Optional[str],
         identity: Parameters,
+        max_host_crashes: Optional[int] = None,
     ) -> None:
         for warning in _variables.warnings(os.environ):
             _log.warn(warning)
+        self.actor_options: Parameters = {}  # older nodes refuse unknown parameters
+        if max_host_crashes is not None:
+            if type(max_host_crashes) is not int:
+                raise TypeError("max_host_crashes must be an integer")
+            if not 0 <= max_host_crashes < 2**63:
+                raise ValueError("max_host_crashes must be between 0 and 2**63 - 1")
+            self.actor_options["max_host_crashes"] = max_host_crashes
         lease = _arguments.seconds(lease, "lease")
         timeout = _arguments.seconds(timeout, "timeout")
         if not (0 < lease < _LEASE_MAX and timeout > 0):
@@ -241,7 +249,7 @@ class RegistryCore:
                 lambda machine: _operations.call_server(machine.nodes, request),
                 writes=True,
             )
-        where = self._where(key=key, method=method)
+        where = self._where(key=key, method=method) | self._client.actor_options
         request = dataclasses.replace(request, parameters=where)
         return Operation(lambda machine: machine.actors.call(request), writes=True)
 
@@ -249,10 +257,11 @@ class RegistryCore:
         self, key: Key, message: Union[str, bytes], method: str
     ) -> SubscriptionCore:
         _check_relaying()
+        where = self._where(key=key, method=method, output="stream")
         request = Request(
             "POST",
             "/v1/calls",
-            self._where(key=key, method=method, output="stream"),
+            where | self._client.actor_options,
             _arguments.body(message),
             expects=None,
             wait=_subscriptions.FIRST_EVENT_WAIT,

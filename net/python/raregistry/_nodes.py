@@ -25,6 +25,7 @@ _HORIZON_MIN = 0.25
 _ATTEMPTS_OPEN_MAX = 3
 _RENEWALS_OPEN_MAX = 8  # their attempts follow each other more closely
 _SHORT_POLLS_PER_SECOND = 200
+_HOST_CRASHES_MAX = 3  # the default of the nodes
 _NOT_RELAYED = "this node did not relay the call: "
 
 
@@ -363,6 +364,8 @@ class _Retries:
 
     def _failed(self, exchange: Exchange, error: Error) -> None:
         self._nodes.leave(exchange.node)
+        if exchange.sent and not error.name:
+            exchange.request.parameters.update(exchange.request.after_loss)
         # A node's own explanation is more useful than another node's closed port.
         if error.name or self._error is None or not self._error.name:
             self._error = error
@@ -398,7 +401,7 @@ class _ActorCall(_Retries):
     the node's count of crashes with it, so the client limits lost nodes too.
     """
 
-    _losses_left = 3
+    _losses = 0
 
     def _build(self) -> Request:
         request = super()._build()
@@ -408,8 +411,10 @@ class _ActorCall(_Retries):
 
     def _is_final(self, request: Request, error: Error) -> bool:
         if not error.name:
-            self._losses_left -= isinstance(error, OutcomeUnknown)
-            return self._doubtful and not (request.has_receipt and self._losses_left)
+            self._losses += isinstance(error, OutcomeUnknown)
+            limit = int(request.parameters.get("max_host_crashes", _HOST_CRASHES_MAX))
+            exhausted = 0 < limit <= self._losses
+            return self._doubtful and (exhausted or not request.has_receipt)
         # A node that has relayed a repeat never reports it as unavailable.
         turned_away = self._doubtful and isinstance(error, Unavailable)
         # In all other cases, the node has retried the call as far as is useful.

@@ -29,6 +29,8 @@ class Request:
     stream: bool = False  # the connection stays open after the first line of the body
     events: bool = False  # a stream that only reads, and whose whole body matters
     page: bool = False  # the node chooses its size, so it times out only in silence
+    # Later attempts get these parameters, if a node dies while it has the request.
+    after_loss: Parameters = dataclasses.field(default_factory=dict)
 
     @property
     def writes(self) -> bool:

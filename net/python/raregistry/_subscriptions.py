@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import dataclasses
 import json
 from collections.abc import Iterator
 from typing import Optional, Union
@@ -17,6 +18,9 @@ from raregistry._tasks import NEVER, Signal, Steps, Wait
 FIRST_EVENT_WAIT = 6.0  # a node reports an outage after 5 s
 _SILENCE_MAX = 25.0  # a node sends a comment every 10 s
 _PAUSE = 0.1  # before reconnecting
+# The details of two `waiting` events begin with these texts.
+_NODE_STOPS = "this node did not relay the call: it is shutting down"
+_SPARES_MAJORITY = "the actor's host has crashed, and another crash could cost"
 
 
 class EventReader:
@@ -52,7 +56,12 @@ class Subscription:
     def __init__(self, request: Request, warn: Warn) -> None:
         place = f"{request.parameters['registry']}/{request.parameters['key']}"
         self._outages = Outages(f"the subscription to {place!r}", warn)
+        # A node that is embedded in the actor's host dies with its knowledge of the
+        # crash, so the next node must be told.
+        if request.parameters.get("max_host_crashes") == 1:
+            request = dataclasses.replace(request, after_loss={"after_crash": "true"})
         self._request = request
+        self._node_stops = False
         self._changed = Signal()
         self._last: Optional[tuple[bytes, bytes]] = None  # the last response's event
         self._end: Optional[Exception] = None
@@ -97,6 +106,7 @@ class Subscription:
     def _read(self, nodes: Nodes, exchange: Exchange) -> Steps[None]:
         clock, reader = nodes.scheduler, EventReader()
         exchange.overdue = False  # from now on, it means that the node is frozen
+        self._node_stops = False
         heard = clock.now
         while True:
             if exchange.unread:
@@ -105,6 +115,8 @@ class Subscription:
                 exchange.unread.clear()
                 for name, data in reader.feed(received):
                     self._on_event(name, data)
+            if not exchange.open and not self._node_stops:
+                self._note_crash()
             silent = clock.now >= heard + _SILENCE_MAX
             if silent or exchange.overdue or not exchange.open:
                 return
@@ -119,14 +131,23 @@ class Subscription:
             if name == b"end":
                 raise result
             if name == b"waiting":
+                self._node_stops = result.detail == _NODE_STOPS
+                if self._node_stops:
+                    return
+                if result.detail.startswith(_SPARES_MAJORITY):
+                    self._note_crash()
                 return self._wait(result)
         elif name:
             return  # of a later release
+        self._request.parameters.pop("after_crash", None)
         self.waiting = None
         self._outages.on_update()
         if self._last != (name, data):
             self._last, self._unread = (name, data), result
             self._changed.notify()
+
+    def _note_crash(self) -> None:
+        self._request.parameters.update(self._request.after_loss)
 
     def _wait(self, error: Error) -> None:
         """Only the first wait is a result, because the type may be misspelled."""

@@ -70,9 +70,11 @@ class Client:
         secret: Optional[str] = None,
         machine: Optional[str] = None,
         program: Optional[str] = None,
+        max_host_crashes: Optional[int] = None,
     ) -> None:
+        identity = own_identity(machine, program)
         self._core = ClientCore(
-            endpoints, lease, timeout, tls, secret, own_identity(machine, program)
+            endpoints, lease, timeout, tls, secret, identity, max_host_crashes
         )
 
     async def __aenter__(self) -> Client:

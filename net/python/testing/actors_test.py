@@ -33,10 +33,12 @@ class ScriptedTest(unittest.TestCase):
         self.machine = Machine(["a", "b", "c"], 10, 5, "secret", {})
         self.session = session(5)
         self.freezes = False
+        self.options: Parameters = {}
         self.attempts: list[Parameters] = []
 
     def begin(self, machine: Machine) -> Steps[Any]:
-        request = Request("POST", "/v1/calls", {}, b"", None, repeatable=False)
+        where = self.options
+        request = Request("POST", "/v1/calls", where, b"", None, repeatable=False)
         return machine.actors.call(request)
 
     def call(self, *script: Result) -> Any:
@@ -105,6 +107,14 @@ class ActorCallsTest(ScriptedTest):
 
     def test_a_call_stops_after_it_has_lost_three_nodes(self) -> None:
         self.assertIsInstance(self.call(LOST, LOST, LOST), OutcomeUnknown)
+
+    def test_max_host_crashes_limits_the_lost_nodes(self) -> None:
+        self.options["max_host_crashes"] = 1
+        self.assertIsInstance(self.call(LOST), OutcomeUnknown)
+        self.assertEqual(self.call(problem(503, "unavailable", STOPPING), OK), b"ok")
+        self.options["max_host_crashes"] = 0
+        self.assertEqual(self.call(*[LOST] * 5, OK), b"ok")
+        self.assertEqual(self.sent("max_host_crashes"), [0] * 6)
 
     def test_a_slow_call_is_not_repeated(self) -> None:
         self.assertIsInstance(self.call(None), OutcomeUnknown)

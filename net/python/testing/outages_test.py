@@ -9,7 +9,7 @@ from raregistry._holds import Hold
 from raregistry._machine import CLOSED, Call, Machine
 from raregistry._nodes import LONG_POLL
 from raregistry._operations import Watch
-from raregistry._requests import Parameters, Request, Response, Send
+from raregistry._requests import Exchange, Parameters, Request, Response, Send
 from raregistry._subscriptions import Subscription
 from world import LEASE, TIMEOUT, Client, World
 
@@ -98,6 +98,57 @@ class SubscriptionTest(unittest.TestCase):
     def test_a_closed_subscription_stays_closed(self) -> None:
         self.machine.close(1, lambda *_: None)
         self.assertEqual([self.next().name, self.next().name], [CLOSED, CLOSED])
+
+
+class LostRelayTest(unittest.TestCase):
+    """A node may be embedded in the host that a subscription crashes."""
+
+    STOPS = "this node did not relay the call: it is shutting down"
+    SPARES = "the actor's host has crashed, and another crash could cost the cluster"
+
+    def subscribe(self, **options: int) -> None:
+        self.reports: list[str] = []
+        self.machine = machine = Machine(["a"], LEASE, TIMEOUT, "secret", {})
+        where: Parameters = {"registry": "r", "key": "k", **options}
+        request = Request("POST", "/", where, expects=None, stream=True, events=True)
+        state = Subscription(request, self.reports.append)
+        machine.start(Call(lambda _: state.follow(machine.nodes), state.on_end))
+        self.exchange = self.next_attempt()
+
+    def next_attempt(self) -> Exchange:
+        now = self.machine.scheduler.now
+        while True:
+            for effect in self.machine.run(now):
+                if isinstance(effect, Send):
+                    return effect.exchange
+            now = max(now, self.machine.next_time())
+
+    def is_after_crash(self, *events: str, sent: bool = True) -> bool:
+        """Ends the connection after responses ("") and waits (their details)."""
+        self.exchange.sent = sent
+        for detail in events:
+            problem = json.dumps({"error": "unavailable", "detail": detail})
+            event = f"event: waiting\ndata: {problem}" if detail else "data: 1"
+            self.exchange.on_response(Response(200, f"{event}\n\n".encode()))
+        self.exchange.on_failure(Unavailable("closed"))
+        self.exchange = self.next_attempt()
+        return "after_crash" in self.exchange.request.parameters
+
+    def test_a_crash_is_passed_on_until_the_next_response(self) -> None:
+        self.subscribe(max_host_crashes=1)
+        self.assertFalse(self.is_after_crash(sent=False))
+        self.assertFalse(self.is_after_crash("", self.STOPS))
+        self.assertEqual(self.reports, [])
+        for crash in ((), ("",), (self.SPARES, self.STOPS)):
+            self.assertTrue(self.is_after_crash(*crash))
+            self.assertTrue(self.is_after_crash(self.STOPS))
+            self.assertFalse(self.is_after_crash("", self.STOPS))
+
+    def test_other_limits_add_no_parameter(self) -> None:
+        for options in ({}, {"max_host_crashes": 2}):
+            self.subscribe(**options)
+            self.assertFalse(self.is_after_crash())
+            self.assertFalse(self.is_after_crash(""))
 
 
 if __name__ == "__main__":

@@ -4,9 +4,9 @@
 // so a failed round is repeated until the world's timeout.
 //   calls_succeed         all programs host, and all their calls succeed
 //   watch_catches_up      after the drain, subscribers have the current
-//   response watch_leaves_nothing  canceled subscriptions leave no state on
-//   either side balanced              each durable actor ends up on the host
-//   that ranks
+//                         response, unless they must wait for a voter
+//   watch_leaves_nothing  canceled subscriptions leave no state on either side
+//   balanced              each durable actor ends up on the host that ranks
 //                         first for it, unless a host can be full or has
 //                         taken the actor for its messages
 //   no_moves_when_stable  after that, no actor is moved or lost

@@ -112,6 +112,7 @@ struct HostingContext {
   uint64_t overwritten_key = 0;
   Instant overwritten_until;
   registry::ClusterTime leader_time;  // at the last poll after the faults
+  bool node_stays_down = false;       // likewise; a corrupt disk can cause that
 };
 
 }  // namespace raregistry::sim

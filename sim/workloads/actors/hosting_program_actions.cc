@@ -68,6 +68,8 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   if (context_->options.subscriptions && client.seed % 3 == 0) {
     actors.host_crashes_max = 1;
   }
+  actors.lists_without_node =
+      context_->options.subscriptions && client.seed % 5 != 0;
   if (context_->options.batch_items > 0) {
     actors.batch_items = context_->options.batch_items;
   }

@@ -19,6 +19,11 @@ namespace {
 constexpr int64_t kScriptStartUs = 4'000'000;
 constexpr char kScriptMethod[] = "m";
 
+int ScriptMs(const WorkloadHost& world) {
+  return static_cast<int>((world.scheduler->now().value() - kScriptStartUs) /
+                          1'000);
+}
+
 }  // namespace
 
 class MessageScript::Program : public SimulatedClient {
@@ -114,20 +119,27 @@ class MessageScript::Program : public SimulatedClient {
          .nonce = "scripted-program-" + std::to_string(process_) + "-" +
                   std::to_string(turns_.life())});
     const bool hosts = number_ < script_->hosts.size();
-    if (hosts) options.actors.library = script_->hosts[number_].library;
+    if (hosts) {
+      options.actors.library = script_->hosts[number_].library;
+      options.actors.lists_without_node =
+          script_->hosts[number_].lists_without_node;
+    }
     link_ = std::make_unique<registry::ProgramLink>(
         options, world_->network->transport(process_), time(),
         [this](const registry::ProgramEffect& effect) { OnEffect(effect); });
     if (!hosts) return;
     const Host& host = script_->hosts[number_];
     threads_ = host.threads;
+    std::vector<std::string> methods = host.methods;
+    methods.insert(methods.end(), host.reads.begin(), host.reads.end());
     for (size_t i = 0; i < host.types.size(); ++i) {
       Do(registry::HostActors{
           .host = registry::ActorHostId(i + 1),
           .type = host.types[i],
           .durable = true,
+          .reads = host.reads,
           .max_active = host.max_active,
-          .methods = host.methods,
+          .methods = methods,
           .delivery_threads =
               host.delivers && host.library >= registry::kMessagesSince
                   ? threads_ / 2
@@ -164,7 +176,9 @@ class MessageScript::Program : public SimulatedClient {
                                              batch.is_delivery()});
       next = waiting_.erase(next);
     }
-    if (std::exchange(crashed_, false)) return Crash();
+    if (std::exchange(crashed_, false) || link_->program().ended()) {
+      return Crash();
+    }
     turns_.SetDeadline(std::min(
         link_->NextDeadline(),
         running_.empty() ? raft::Time::Never() : running_.begin()->first));
@@ -205,6 +219,10 @@ class MessageScript::Program : public SimulatedClient {
     } else if (const auto* sent =
                    std::get_if<registry::RequestCompleted>(&effect)) {
       ++script_->sends[registry::ErrorOf(sent->result)];
+    } else if (const auto* told =
+                   std::get_if<registry::SubscriptionChanged>(&effect)) {
+      script_->updates.push_back(
+          {ScriptMs(*world_), told->kind, told->result.text});
     } else if (std::holds_alternative<registry::Listen>(effect)) {
       link_->Do(registry::Listening{.address = Address()});
     }
@@ -280,10 +298,7 @@ class MessageScript::Workload : public ProgramWorkload {
   std::vector<Program*> programs;
 
  private:
-  int Ms() const {
-    return static_cast<int>((world->scheduler->now().value() - kScriptStartUs) /
-                            1'000);
-  }
+  int Ms() const { return ScriptMs(*world); }
 
   std::map<registry::ActorMessageId, std::string> requests_;
 };
@@ -327,11 +342,20 @@ void MessageScript::Call(const std::string& key, int timeout_ms) {
       .method = kScriptMethod});
 }
 
+void MessageScript::Subscribe(registry::Subscribe subscribe) {
+  workload_->programs.back()->Do(std::move(subscribe));
+}
+
 const registry::StateMachine& MessageScript::state() const {
   return workload_->world->state();
 }
 
 void MessageScript::Kill(size_t host) { workload_->programs[host]->Crash(); }
+
+void MessageScript::Stop(size_t host) {
+  Program* const program = workload_->programs[host];
+  program->Do(registry::EndProgram{program->time() + raft::Millis(5'000)});
+}
 
 bool MessageScript::HasMajority() const {
   const Cluster& cluster = *workload_->world->cluster;

@@ -26,6 +26,8 @@ class MessageScript {
     uint64_t max_active = 100'000;
     size_t threads = kThreads;
     std::vector<std::string> methods = {"m"};
+    std::vector<std::string> reads = {};  // further methods
+    bool lists_without_node = false;      // as in ActorsOptions
   };
   // One execution of a handler. The test sets the fields from `result` on.
   struct Handler {
@@ -47,14 +49,24 @@ class MessageScript {
     std::string request;
   };
 
+  // What a subscriber was told.
+  struct Update {
+    int ms = 0;
+    registry::SubscriptionChanged::Kind kind = {};
+    std::string text;
+  };
+
   // Calls `tick` every kTickMs, with the time since the hosts became ready.
   void Play(int length_ms, const std::function<void(int ms)>& tick);
 
   // These are for `tick`. They use a program that hosts nothing.
   void Send(registry::SendToActor send);  // The default method is "m".
   void Call(const std::string& key, int timeout_ms = 5'000);
+  void Subscribe(registry::Subscribe subscribe);
   const registry::StateMachine& state() const;
   void Kill(size_t host);
+  // The host drains before it exits.
+  void Stop(size_t host);
   bool HasMajority() const;
   // Passes an event to a host. Its ActorHostIds count its types from 1.
   void Do(size_t host, registry::ProgramEvent event);
@@ -68,6 +80,7 @@ class MessageScript {
 
   // The results.
   std::vector<Effect> effects;
+  std::vector<Update> updates;
   std::map<registry::Error, int> sends;
   int takes = 0;
 

@@ -109,6 +109,7 @@ void Subscribers::OnPollLink(const registry::ActorLinkEvent& event) {
   } else if (const auto* end = std::get_if<registry::HostClosed>(&event.what)) {
     for (const auto& [id, request] : fresh_[end->address]) ++cut_off_[request];
     fresh_.erase(end->address);
+    lost_a_host_ = true;
   }
 }
 
@@ -244,8 +245,13 @@ void Subscribers::CheckParked(const HeldPoll& poll) {
        "has kept a poll of " + target.key + " parked after a change");
 }
 
+bool Subscribers::MayWaitForVoter() const {
+  return crashes_max_ == 1 && lost_a_host_ && context_->node_stays_down;
+}
+
 std::string Subscribers::WhyBehind() const {
   for (const auto& [id, subscriber] : subscribers_) {
+    if (!subscriber.response.has_value() && MayWaitForVoter()) continue;
     const CallHistory::Target target =
         context_->history.TargetOf(subscriber.request);
     // A host with library 1.4 notices a watched Write method only by saving.

@@ -65,6 +65,7 @@ class Subscribers {
   void CheckParked(const HeldPoll& poll);
   void CheckHosting(const registry::ProgramEvent& event,
                     const registry::ProgramEffects& effects);
+  bool MayWaitForVoter() const;
   void Fail(const char* checker, const std::string& text) const;
 
   HostingContext* const context_;
@@ -75,6 +76,7 @@ class Subscribers {
   const uint64_t crashes_max_;
   raft::Time now_;
   uint64_t last_id_ = 0;
+  bool lost_a_host_ = false;  // a connection for polls has closed
   std::map<registry::SubscriptionId, Subscriber> subscribers_;
   std::map<registry::Pid, raft::Time> looked_up_;
   // The requests of the unanswered polls without a digest, by address and id.

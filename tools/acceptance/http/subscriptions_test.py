@@ -4,6 +4,7 @@ Arguments: registryd, registryctl and examples/users.
 """
 
 import asyncio
+import signal
 import subprocess
 import sys
 
@@ -68,6 +69,31 @@ class SubscriptionsTest(HttpCase):
             self.assertEqual([value async for value in values], [])
 
         asyncio.run(run())
+
+    def test_a_stopping_node_tells_a_subscriber_with_a_limit_of_one(self):
+        path = STREAM % "joe" + "&max_host_crashes=1&after_crash"
+        response = self.start("POST", path, node="1").getresponse()
+        next(line for line in response if line.startswith(b"data:"))
+        with raregistry.Client(self.addresses, max_host_crashes=1) as client:
+            names = client.unique("users").subscribe("joe", "", method="get")
+            self.assertEqual(next(names), "")
+            self.cluster.end("1", signal.SIGTERM)
+            self.addCleanup(self.cluster.start, "1")
+            self.assertIn(b"it is shutting down", b"".join(response))
+            self.users.call("joe", "Joe", method="set")
+            self.assertEqual(next(names), "Joe")
+
+    def test_a_limit_of_crashes_is_checked(self):
+        for query in (
+            "max_host_crashes=1",
+            "method=get&max_host_crashes=-1",
+            "method=get&max_host_crashes=1&after_crash",
+            "method=get&output=stream&after_crash",
+        ):
+            self.refused(400, "invalid", "POST", f"calls/users/eve?{query}")
+        for limit, error in ((-1, ValueError), ("1", TypeError), (True, TypeError)):
+            with self.assertRaises(error):
+                raregistry.Client(self.addresses, max_host_crashes=limit)
 
     def test_a_write_method_cannot_be_watched(self):
         with self.assertRaisesRegex(raregistry.Invalid, "only a Read method"):

@@ -1,0 +1,180 @@
+// The rules for subscriptions whose hosts crash. All times are virtual.
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "gtest/gtest.h"
+#include "registry/actors/majority_guard.h"
+#include "sim/workloads/actors/script_test.h"
+
+namespace raregistry::sim {
+namespace {
+
+// The actor "k" is watched from the start, and its Read reports the time of the
+// latest write.
+class WatchedRead : public ScriptTest {
+ protected:
+  using Kind = registry::SubscriptionChanged::Kind;
+  static constexpr int kFaultMs = 1'000;
+  static constexpr int kNeverMs = 60'000;
+
+  // Each node is embedded in a host.
+  void Embed(uint32_t nodes) {
+    embedded = true;
+    scenario.config.nodes = nodes;
+    hosts.assign(nodes, {.reads = {"get"}});
+  }
+  void LoseAFollower() {
+    scenario.plan.faults = {{0, Crash{.victim = {Victim::kFollower},
+                                      .down_us = kNeverMs * int64_t{1'000}}}};
+  }
+
+  // Calls `fault` at kFaultMs, and then writes.
+  void Run(int length_ms, const std::function<void()>& fault) {
+    updates.clear();
+    crashes_ = now_ms_ = written_ms_ = 0;
+    poisoned_ = lost_majority_ = false;
+    handle = [&](Handler* handler) {
+      if (handler->request.empty()) {
+        written_ms_ = now_ms_;
+        return;
+      }
+      host_ = handler->host;
+      handler->result.text = std::to_string(written_ms_);
+      handler->crashes = poisoned_ && now_ms_ < length_ms;
+      crashes_ += handler->crashes ? 1 : 0;
+    };
+    Play(length_ms, [&](int ms) {
+      now_ms_ = ms;
+      lost_majority_ |= !HasMajority();
+      if (ms == subscribe_ms_) Subscribe(subscription_);
+      if (ms == kFaultMs) fault();
+      if (ms == kFaultMs + 200) Call("k");
+    });
+    std::erase_if(updates, [=](auto& one) { return one.ms >= length_ms; });
+  }
+  void RunPoisoned(int length_ms) {
+    Run(length_ms, [this] { poisoned_ = true; });
+  }
+
+  bool HasWaitedForAVoter() const {
+    return std::ranges::any_of(updates, [](const Update& one) {
+      return one.kind == Kind::kWaiting &&
+             one.text.starts_with(registry::kSparesMajority);
+    });
+  }
+  void ExpectCurrent() const {
+    ASSERT_FALSE(updates.empty());
+    EXPECT_GT(written_ms_, kFaultMs);
+    EXPECT_EQ(updates.back().text, std::to_string(written_ms_));
+  }
+
+  registry::Subscribe subscription_{.subscription = registry::SubscriptionId(1),
+                                    .type = "t",
+                                    .key = "k",
+                                    .method = "get",
+                                    .request = "read",
+                                    .host_crashes_max = 1};
+  int subscribe_ms_ = 0;
+  int now_ms_ = 0;
+  int written_ms_ = 0;
+  int crashes_ = 0;
+  size_t host_ = 0;  // of the latest read
+  bool poisoned_ = false;
+  bool lost_majority_ = false;
+};
+
+// The crashed host embeds the leader in one run, and a follower in the others.
+TEST_F(WatchedRead, ACrashingReadWaitsWhileTheMajorityNeedsAllOthers) {
+  restart_ms = kNeverMs;
+  for (const uint32_t nodes : {3, 4}) {
+    for (uint32_t leader = 0; leader < nodes; ++leader) {
+      SCOPED_TRACE(testing::Message() << nodes << " nodes, leader " << leader);
+      Embed(nodes);
+      scenario.config.leader = Victim{leader};
+      RunPoisoned(9'000);
+      EXPECT_EQ(crashes_, 1);
+      EXPECT_FALSE(lost_majority_);
+      EXPECT_TRUE(HasWaitedForAVoter());
+      EXPECT_EQ(updates.back().kind, Kind::kWaiting);
+    }
+  }
+}
+
+TEST_F(WatchedRead, ACrashingReadEndsAfterTheVoterHasReturned) {
+  restart_ms = 5'000;
+  for (const uint32_t nodes : {1, 2, 3}) {
+    SCOPED_TRACE(nodes);
+    Embed(nodes);
+    RunPoisoned(22'000);
+    EXPECT_EQ(crashes_, 2);
+    EXPECT_EQ(lost_majority_, nodes < 3);
+    EXPECT_EQ(updates.back().kind, Kind::kEnded);
+  }
+}
+
+TEST_F(WatchedRead, FiveVotersCanSpareASecondHost) {
+  restart_ms = kNeverMs;
+  Embed(5);
+  RunPoisoned(9'000);
+  EXPECT_EQ(crashes_, 2);
+  EXPECT_FALSE(lost_majority_);
+  EXPECT_FALSE(HasWaitedForAVoter());
+  EXPECT_EQ(updates.back().kind, Kind::kEnded);
+}
+
+TEST_F(WatchedRead, AHarmlessReadResumesWithTheKilledVoter) {
+  restart_ms = 5'000;
+  Embed(3);
+  Run(9'000, [this] { Kill(host_); });
+  EXPECT_TRUE(HasWaitedForAVoter());
+  ExpectCurrent();
+  EXPECT_GE(updates.back().ms, kFaultMs + restart_ms);
+}
+
+TEST_F(WatchedRead, AnOrderlyStopCausesNoWait) {
+  restart_ms = kNeverMs;
+  Embed(3);
+  Run(5'000, [this] { Stop(host_); });
+  EXPECT_FALSE(HasWaitedForAVoter());
+  ExpectCurrent();
+}
+
+TEST_F(WatchedRead, TheDefaultLimitCausesNoWait) {
+  restart_ms = kNeverMs;
+  subscription_.host_crashes_max.reset();
+  Embed(3);
+  Run(6'000, [this] { Kill(host_); });
+  EXPECT_FALSE(HasWaitedForAVoter());
+  ExpectCurrent();
+}
+
+TEST_F(WatchedRead, OnlyHostsThatSayTheyHaveNoNodeAreTriedWithoutAVoter) {
+  scenario.config.nodes = 3;
+  LoseAFollower();
+  for (const bool says : {true, false}) {
+    SCOPED_TRACE(says);
+    hosts.assign(3, {.reads = {"get"}, .lists_without_node = says});
+    Run(4'000, [this] { Kill(host_); });
+    EXPECT_EQ(HasWaitedForAVoter(), !says);
+    if (says) ExpectCurrent();
+  }
+}
+
+// An HTTP client subscribes anew if its node has died with the host.
+TEST_F(WatchedRead, ANewSubscriptionWaitsOnlyIfItFollowsACrash) {
+  restart_ms = kNeverMs;
+  subscribe_ms_ = 4'000;
+  for (const bool after_crash : {true, false}) {
+    SCOPED_TRACE(after_crash);
+    Embed(3);
+    subscription_.after_crash = after_crash;
+    Run(6'000, [this] { Kill(0); });
+    ASSERT_EQ(updates.size(), 1U);
+    EXPECT_EQ(HasWaitedForAVoter(), after_crash);
+  }
+}
+
+}  // namespace
+}  // namespace raregistry::sim
