@@ -288,6 +288,10 @@ TEST(ActorPermissionsTest, AMissingPermissionIsNamed) {
         Records(cluster, "notes").Save("k", 0, "v")}) {
     EXPECT_TRUE(error.permission_denied) << error;
   }
+  const std::string message = actors.Call("k", "get").error().message;
+  EXPECT_NE(message.find("needs call:notes:k (besides call:notes.hosts)"),
+            std::string::npos)
+      << message;
 }
 
 }  // namespace

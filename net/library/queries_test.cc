@@ -4,6 +4,7 @@
 #include <chrono>
 #include <future>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "gmock/gmock.h"
@@ -20,6 +21,7 @@ using raregistry::Held;
 using raregistry::Value;
 using std::chrono::seconds;
 using testing::ElementsAre;
+using testing::HasSubstr;
 
 class QueriesTest : public testing::Test {
  protected:
@@ -200,6 +202,40 @@ TEST_F(QueriesTest, EveryCallShowsAMissingPermission) {
     EXPECT_TRUE(error.permission_denied) << error;
     EXPECT_EQ(error.code, Code::kInvalid) << error;
   }
+}
+
+TEST_F(QueriesTest, ACallNamesTheCallPermission) {
+  const auto echo = [](const raregistry::Message&) { return ""; };
+  const Held held[] = {names_.Start("a", echo), workers_.Start("w", echo)};
+  server_.AllowOnly("read:workers");
+  std::promise<Error> reported;
+  raregistry::Options options = ToServer();
+  options.report = [&](const Error& error) { reported.set_value(error); };
+  Client caller(options);
+  const auto workers = caller.Duplicate("workers");
+  EXPECT_EQ(*workers.SendAll("w", ""), 0u);
+  for (const Error& error : {reported.get_future().get(),
+                             workers.CallAll("w", "")->at(0).reply.error()}) {
+    EXPECT_TRUE(error.permission_denied) << error;
+    EXPECT_EQ(error.code, Code::kNotFound);
+    EXPECT_THAT(error.message, HasSubstr("needs call:workers:w"));
+  }
+  EXPECT_THAT(caller.Unique("names").Call("a", "").error().message,
+              HasSubstr("needs call:names:a"));
+}
+
+TEST_F(QueriesTest, AStandbyWithoutASessionSaysWhyItWaits) {
+  server_.AllowOnly("write:names");
+  raregistry::Options options = ToServer();
+  options.secret = "not the secret of any account";
+  Client outsider(options);
+  const Held held = outsider.Unique("names").Standby(
+      "a", [](const raregistry::Message&) { return ""; });
+  while (!held.error().permission_denied) {
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
+  EXPECT_EQ(held.error().code, Code::kWaiting);
+  EXPECT_THAT(held.error().message, HasSubstr("no account has this secret"));
 }
 
 TEST_F(QueriesTest, AWrongSecretCountsAsAMissingPermission) {

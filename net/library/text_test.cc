@@ -36,6 +36,38 @@ TEST(MessageTest, ARefusedStartNamesTheHolderOrElseItsAddress) {
                 "take over when it stops.");
 }
 
+TEST(MessageTest, FullMemoryIsNotAFullDisk) {
+  const NameText name = {.registry = "r", .key = "k"};
+  const auto message = [&](registry::Error error, std::string_view original,
+                           registry::Shortage shortage) {
+    registry::Failure failure{error, std::string(original)};
+    AppendShortage(shortage, &failure.detail);
+    return WhyFailed(name, "No", failure).message;
+  };
+  using registry::Shortage;
+  constexpr auto kNoSpace = registry::Error::kNoSpace;
+  EXPECT_EQ(message(kNoSpace, registry::kDiskFull, Shortage::kDisk),
+            "No: the leader's disk is full.");
+  EXPECT_EQ(message(kNoSpace, registry::kDiskFull, Shortage::kMemory),
+            "No: a member has reached its memory limit.");
+  EXPECT_EQ(message(kNoSpace, registry::kDiskFull, Shortage::kUnknown),
+            "No: the leader's disk or a member's memory is full.");
+  EXPECT_TRUE(message(registry::Error::kOutcomeUnknown,
+                      registry::kDiskOrMemoryFull, Shortage::kMemory)
+                  .starts_with("No: a member has reached its memory limit. "));
+}
+
+TEST(MessageTest, ADeadServerIsNotAnOutage) {
+  const Answer answer = OfCall({.registry = "r", .key = "k"},
+                               {.error = registry::Error::kUnavailable,
+                                .text = std::string(registry::kServerGone)});
+  EXPECT_EQ(
+      answer.message,
+      R"(The call to "k" in the registry "r" failed: the server is gone, )"
+      "but keeps the name until its lease expires. Try again after the "
+      "name is released.");
+}
+
 TEST(MessageTest, DetailsAreRewordedButAServersOwnTextIsNot) {
   EXPECT_EQ(
       DisplayedDetail(

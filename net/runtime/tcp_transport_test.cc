@@ -218,6 +218,23 @@ TEST_F(TcpTransportTest, AReaderThatStallsDoesNotKeepTheLoopAwake) {
   EXPECT_LE(server_.turns_ - before, 1);
 }
 
+// The reader frees too little of the kernel's buffer to cause an event.
+TEST_F(TcpTransportTest, AnEmptySendShowsTheProgressOfASlowReader) {
+  RawSocket raw(address_);
+  loop_.RunUntil([&] { return !server_.accepted_.empty(); });
+  const ConnectionId id = server_.accepted_[0];
+  ServerSend(id, std::string(16 << 20, 'x'));
+  uint64_t taken = 0;
+  do {
+    taken = server_transport_.counters().bytes_out;
+    loop_.Turn(Now() + raft::Millis(50));
+  } while (taken == 0 || server_transport_.counters().bytes_out > taken);
+  raw.Read(taken / 6);
+  const size_t queued = server_transport_.Unsent(id);
+  while (ServerSend(id, "") == queued) loop_.Turn(Now() + raft::Millis(10));
+  EXPECT_GT(server_transport_.counters().bytes_out, taken);
+}
+
 // Else a program that a service starts keeps its connections open after the
 // service has died, and the other side waits for it.
 TEST_F(TcpTransportTest, NoConnectionIsLeftToAProgramThatIsStarted) {

@@ -242,6 +242,32 @@ TEST(CallsTest, AnEndedHolderIsLeftWhenTheNameChanges) {
   EXPECT_EQ(hand.opened, std::vector<std::string>{kThere});
 }
 
+TEST(CallsTest, ADeadHolderIsTheCauseOnlyWhileItHoldsTheName) {
+  Hand hand;
+  hand.Start(1, 100);
+  hand.Start(2, 200);
+  hand.Start(3, 300);
+  hand.Found(7, kHere);
+  hand.Step(HostClosed{kHere});
+  hand.Found(7, kHere);
+  hand.SleepUntil(100);
+  // The program has restarted at the same address.
+  hand.Found(7, kHere);
+  hand.Step(HostOpened{kHere});
+  hand.Answer(2, CallOutcome::kNoProcess);
+  hand.Answer(3, CallOutcome::kNoProcess);
+  hand.Found(7, kHere);
+  hand.SleepUntil(200);
+  hand.FoundNobody();
+  hand.Start(4, 400);  // No member responds to its lookup.
+  hand.SleepUntil(400);
+  ASSERT_EQ(hand.told.size(), 4u);
+  EXPECT_EQ(hand.told[0].text, std::string(kServerUnreachable) + kHere);
+  EXPECT_EQ(hand.told[1].text, kServerGone);
+  EXPECT_EQ(hand.told[2].error, Error::kNotFound);
+  EXPECT_EQ(hand.told[3].text, "");
+}
+
 TEST(CallsTest, WithoutAHolderACallEnds) {
   Hand hand;
   hand.Start(1);

@@ -49,6 +49,16 @@ TEST_F(SubscriptionStreamsTest, AResponseCannotForgeAnEvent) {
             "data: \n\n");
 }
 
+TEST_F(SubscriptionStreamsTest, AShortageLeavesTheDetailUnchanged) {
+  std::string text = "cannot save";
+  AppendShortage(Shortage::kDisk, &text);
+  Give({.error = Error::kUnavailable, .text = text}, Kind::kWaiting);
+  EXPECT_NE(Output().find(R"("detail":"cannot save","short_of":"disk")"),
+            std::string::npos);
+  Give({.error = Error::kInvalid, .text = text, .from_handler = true});
+  EXPECT_NE(Output().find(text), std::string::npos);
+}
+
 TEST_F(SubscriptionStreamsTest, OnlyAnEndBeforeTheStreamHasAnErrorStatus) {
   Give({.error = Error::kPermissionDenied}, Kind::kEnded);
   EXPECT_EQ(Output(), "403");

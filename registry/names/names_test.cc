@@ -446,7 +446,8 @@ TEST(NamesTest, TheKindOfARegistryIsAskedOnce) {
 TEST(NamesTest, AFullDiskRefusesANewNameAndDelaysAnOldOne) {
   Hand hand;
   hand.HoldNow(1, "a", 7);
-  const Failure full{Error::kNoSpace, std::string(kDiskFull)};
+  Failure full{Error::kNoSpace, std::string(kDiskFull)};
+  AppendShortage(Shortage::kDisk, &full.detail);
   hand.Hold(2, "b");
   hand.Answer(full);
   EXPECT_EQ(hand.Told<NameLost>().error, Error::kNoSpace);

@@ -69,6 +69,37 @@ TEST(PlainDetailTest, KeepsTheKeyOfABacklog) {
   }
 }
 
+TEST(PlainDetailTest, AKnownShortageReplacesTheTwoPossibleCauses) {
+  const auto plain = [](std::string_view original, Shortage shortage) {
+    std::string detail(original);
+    AppendShortage(shortage, &detail);
+    return PlainDetail(Error::kNoSpace, detail);
+  };
+  EXPECT_EQ(plain(kDiskFull, Shortage::kDisk), "the leader's disk is full");
+  EXPECT_EQ(plain(kDiskOrMemoryFull, Shortage::kMemory),
+            "a member has reached its memory limit");
+  EXPECT_EQ(plain("cannot save", Shortage::kDisk),
+            "cannot save; the leader's disk is full");
+  EXPECT_EQ(
+      plain(kDiskFull, Shortage::kUnknown),
+      "the leader's disk is full, or a member has reached its memory limit");
+}
+
+TEST(PlainDetailTest, ADeniedCallNamesAllPermissionsThatItNeeds) {
+  EXPECT_EQ(DenialOfCall("needs read:s:k, has read:s:x", /*to_actor=*/false),
+            "needs call:s:k, has read:s:x");
+  EXPECT_EQ(DenialOfCall("needs call:T:k, has read:T", /*to_actor=*/true),
+            "needs call:T:k (besides call:T.hosts), has read:T");
+  EXPECT_EQ(DenialOfCall("without a secret: needs read:T.hosts, has nothing",
+                         /*to_actor=*/true),
+            "without a secret: needs call:T.hosts (besides call:T), has "
+            "nothing");
+  for (const char* other : {"", "needs write:T, has call:T",
+                            "cannot save: needs call:U, has write:T"}) {
+    EXPECT_EQ(DenialOfCall(other, /*to_actor=*/true), other);
+  }
+}
+
 TEST(PlainDetailTest, MatchesTheConstantsOfTheProtocol) {
   for (const std::string_view detail :
        {kWithoutSecret, kNeedsAccount, kNoReadIndex, kTooManyRequests,

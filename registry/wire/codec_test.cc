@@ -124,6 +124,19 @@ RC_GTEST_PROP(ProtocolCodec, ResponseRoundTrip, ()) {
   RC_ASSERT(decoded == response);
 }
 
+TEST(ProtocolCodec, TheCausesOfErrorsArrive) {
+  for (const ClientResponse& response :
+       {ClientResponse{1, Failure{.short_of = Shortage::kDisk}},
+        ClientResponse{2, Failure{.short_of = Shortage::kMemory}},
+        ClientResponse{3, ReadReply{.call_denied = true}},
+        ClientResponse{4, ReadReply{.reload = ReloadCause::kOtherCluster,
+                          .call_denied = true}}}) {
+    ClientResponse decoded;
+    ASSERT_TRUE(DecodeClientResponse(EncodeClientResponse(response), &decoded));
+    EXPECT_EQ(decoded, response);
+  }
+}
+
 // A decoder writes into whatever its caller used last.
 TEST(ProtocolCodec, NothingOfAnEarlierMessageIsLeft) {
   ClientResponse reused;

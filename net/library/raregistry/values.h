@@ -95,7 +95,8 @@ struct Error {
   // The current holder, if `code` is kAlreadyRegistered.
   std::optional<Registration> holder = {};
   // True if the account lacks a permission or its secret is wrong. `code` is
-  // then kInvalid, or kUnavailable if Start could not open a session.
+  // then kInvalid. It is kNotFound if a server's caller has only `read`, and
+  // kUnavailable or kWaiting if Start or Standby could not open a session.
   bool permission_denied = false;
   // If an actor's handler refused the call, the text of its exception. `code`
   // is then kInvalid.

@@ -121,6 +121,23 @@ class AccessTest : public testing::Test {
   uint64_t request = 1'000;
 };
 
+TEST_F(AccessTest, AReadOfOneNameSaysIfItMayNotBeCalled) {
+  Start();
+  ASSERT_EQ(Do(kAdmin, admin, Register{"r", "k"}), Error::kOk);
+  CreateProgram({{Right::kRead, "r"}, {Right::kCall, "r", "other"}});
+  const auto denied = [&](ConnectionId who, const ReadOperation& read) {
+    return world->As<ReadReply>(Ask(follower, who, ReadRequest{read}))
+        .call_denied;
+  };
+  EXPECT_TRUE(denied(kProgram, Lookup{"r", "k"}));
+  EXPECT_TRUE(denied(kProgram, List{"r", KeyRange::OfKey("k")}));
+  EXPECT_FALSE(denied(kProgram, Lookup{"r", "free"}));
+  EXPECT_FALSE(denied(kAdmin, Lookup{"r", "k"}));
+  EXPECT_FALSE(denied(kAnonymousClient, Lookup{"r", "k"}));
+  AllowAnonymous({{Right::kCall, "r", "k"}});
+  EXPECT_FALSE(denied(kAnonymousClient, Lookup{"r", "k"}));
+}
+
 // ------------------------------------------------------ superseded permissions
 
 TEST_F(AccessTest, ARetryShowsItsRegistryOnlyWithAPermission) {

@@ -25,7 +25,9 @@ class LittleMemoryTest : public testing::Test {
                                                   .acknowledged = sequence - 1,
                                                   .operation = operation});
     world.Settle();
-    return world.RefusalOf(id);
+    std::string refusal = world.RefusalOf(id);
+    if (refusal == kDiskFull) short_of = world.As<Failure>(id).short_of;
+    return refusal;
   }
   std::string Add() {
     return Write(registry::Register{"r", "key" + std::to_string(names++)});
@@ -39,6 +41,7 @@ class LittleMemoryTest : public testing::Test {
   SessionId session;
   Sequence sequence;
   int names = 0;
+  Shortage short_of = {};  // of the last refusal with kDiskFull
 };
 
 TEST_F(LittleMemoryTest, TheSmallestVoterEndsGrowthOnly) {
@@ -49,6 +52,7 @@ TEST_F(LittleMemoryTest, TheSmallestVoterEndsGrowthOnly) {
   }
   // The word that released clients know.
   EXPECT_EQ(Add(), kDiskFull);
+  EXPECT_EQ(short_of, Shortage::kMemory);
   EXPECT_GT(names, 10);
   EXPECT_LT(names, 100);
   const Node& node = world.node(leader);
@@ -132,6 +136,7 @@ TEST_F(RecordMemoryTest, RecordsLeaveAReserveForActors) {
   EXPECT_LT(world.node(leader).state().memory(), 92'000U);
   EXPECT_EQ(Counter("records_full"), 1U);
   EXPECT_EQ(Write(Put(0, 1'001)), kDiskFull);
+  EXPECT_EQ(short_of, Shortage::kMemory);
   EXPECT_EQ(Write(ActFor{.nonce = "over-http", .what = Put(999, 1)}),
             kDiskFull);
   EXPECT_EQ(Add(), "");
@@ -158,6 +163,7 @@ TEST_F(RecordMemoryTest, AFullDiskTakesOnlyDeletions) {
             "the leader's disk is full, and it is handing over");
   world.Run(raft::Millis(100));  // The followers report that they are full too.
   EXPECT_EQ(Write(Put(0, 10)), kDiskFull);
+  EXPECT_EQ(short_of, Shortage::kDisk);
   EXPECT_EQ(Write(Put(0, 0)), "");
 }
 

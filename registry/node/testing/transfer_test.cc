@@ -129,10 +129,57 @@ TEST_F(TransferTest, OneThatIsGivenUpIsUnknown) {
   EXPECT_FALSE(cluster.answered(id));
   EXPECT_EQ(cluster.node(leader).load().transfers, 2u);
   cluster.Run(Millis(100));
+  EXPECT_EQ(cluster.Open(leader, raft::Duration(0)), SessionId(2));
+  EXPECT_FALSE(cluster.answered(id));
+  cluster.Run(Millis(600));
   EXPECT_EQ(cluster.As<Failure>(id).error, Error::kOutcomeUnknown);
   EXPECT_EQ(cluster.As<Failure>(same).error, Error::kOutcomeUnknown);
   EXPECT_EQ(cluster.node(leader).load().transfers, 0u);
-  EXPECT_EQ(cluster.Open(leader, raft::Duration(0)), SessionId(2));
+}
+
+TEST_F(TransferTest, ATargetThatNeverCaughtUpIsNotAwaited) {
+  cluster.CutOff(Other());
+  cluster.Open(leader, raft::Duration(0));
+  const uint64_t id = cluster.Ask(leader, TransferRequest{Id(Other())});
+  cluster.Run(Millis(350));
+  EXPECT_EQ(cluster.As<Failure>(id).error, Error::kOutcomeUnknown);
+}
+
+TEST_F(TransferTest, ANewTransferEndsTheWaitForAnAbandonedOne) {
+  cluster.CutOff(Other());
+  const uint64_t first = cluster.Ask(leader, TransferRequest{Id(Other())});
+  cluster.Run(Millis(850));
+  const uint64_t second = cluster.Ask(leader, TransferRequest{Id(Other())});
+  EXPECT_EQ(cluster.As<Failure>(first).error, Error::kOutcomeUnknown);
+  cluster.Run(Millis(100));
+  cluster.HealAll();
+  cluster.Run(Millis(100));
+  EXPECT_EQ(cluster.As<TransferReply>(second).leader, Id(Other()));
+}
+
+// The target obeys after the leader has abandoned the transfer.
+TEST(SlowTransferTest, ALateCampaignIsASuccess) {
+  for (const auto release : {raft::Release::k1_6, raft::kCurrentRelease}) {
+    NodeHarness cluster(3, {}, {}, raft::Behavior(release));
+    const size_t leader = cluster.Leader();
+    const size_t target = (leader + 1) % 3;
+    cluster.CutOff(target);
+    const uint64_t id =
+        cluster.Ask(leader, TransferRequest{NodeHarness::Id(target)});
+    cluster.Run(Millis(320), /*asleep=*/{target});
+    const raft::Raft& raft = cluster.node(leader).raft();
+    ASSERT_FALSE(raft.transfer_to().valid());
+    cluster.HealAll();
+    cluster.Step(target, raft::Receive{NodeHarness::Id(leader),
+                                       raft::TimeoutNow{.term = raft.term()}});
+    cluster.Settle();
+    ASSERT_EQ(cluster.Leader(), target);
+    if (release == raft::Release::k1_6) {
+      EXPECT_EQ(cluster.As<Failure>(id).error, Error::kOutcomeUnknown);
+    } else {
+      EXPECT_EQ(cluster.As<TransferReply>(id).leader, NodeHarness::Id(target));
+    }
+  }
 }
 
 TEST_F(TransferTest, AnotherThatWinsIsNotTheOneAskedFor) {

@@ -354,7 +354,8 @@ TEST_F(ReplicaTest, AClientThatDoesNotReadIsClosed) {
   // Its further reads wait, so it holds little memory meanwhile.
   EXPECT_LT(world.replica(leader).sizes().connections.queued_to_client,
             2u << 20);
-  world.Run(raft::Millis(4'900));
+  // A tunnel in front of a slow link may pause for this long.
+  world.Run(raft::Millis(29'900));
   EXPECT_FALSE(slow->closed);
   world.Run(raft::Millis(200));
   EXPECT_TRUE(slow->closed);

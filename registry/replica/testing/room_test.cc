@@ -21,7 +21,8 @@ Command InTurn(SessionId session, uint64_t sequence, Operation operation) {
 }
 
 const Failure kRefused{.error = Error::kNoSpace,
-                       .detail = std::string(kDiskFull)};
+                       .detail = std::string(kDiskFull),
+                       .short_of = Shortage::kDisk};
 
 // ---------------------------------------------------------------- the node
 
@@ -123,6 +124,12 @@ TEST(RoomClientTest, AfterALostAttemptNoSpaceIsNoAnswer) {
   ASSERT_GT(hand.requests.size(), sent);
   hand.Answer(hand.last(), kRefused);
   EXPECT_EQ(hand.ResultOf(2), Error::kOutcomeUnknown);
+  // Both details carry the cause.
+  for (const uint64_t call : {1, 2}) {
+    std::string_view detail = std::get<Failure>(hand.done.at(call)).detail;
+    EXPECT_EQ(TakeShortage(&detail), Shortage::kDisk);
+    EXPECT_EQ(detail, call == 1 ? kDiskFull : kDiskOrMemoryFull);
+  }
 }
 
 // ------------------------------------------------------------- the replica

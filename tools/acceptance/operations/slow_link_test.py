@@ -26,6 +26,33 @@ class SlowLink(Proxy):
             time.sleep(len(data) / self.bytes_per_second)
 
 
+class Tunnel(Proxy):
+    """Reads a burst from the node, and nothing more until it has delivered that."""
+
+    was_reset = False
+
+    def connect(self) -> socket.socket:
+        node = socket.socket()
+        node.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+        node.connect(("127.0.0.1", self._target))
+        return node
+
+    def chunks(self, source: socket.socket) -> Iterator[bytes]:
+        paused = False
+        try:
+            while data := source.recv(1 << 16):
+                if paused or len(data) < 10_000:
+                    yield data
+                    continue
+                paused = True  # for 5 s, which is longer than the transport's limit
+                step = len(data) // 50 + 1
+                for start in range(0, len(data), step):
+                    yield data[start : start + step]
+                    time.sleep(0.1)
+        except ConnectionResetError:
+            self.was_reset |= source.getsockname()[1] != self._listener.getsockname()[1]
+
+
 class SlowLinkTest(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = Cluster(size=1, ctl_timeout=None)
@@ -59,6 +86,15 @@ class SlowLinkTest(unittest.TestCase):
         self.assertEqual(result.returncode, 0, result.stderr)
         restored.start("1")
         self.assertEqual(restored.ctl("export", "big").count(VALUE), 5)
+
+    def test_a_list_survives_a_tunnel_that_stops_reading(self) -> None:
+        self.cluster.ctl("import", "-", text=LINES)
+        tunnel = Tunnel(self.cluster.clients["1"])
+        self.addCleanup(tunnel.close)
+        self.cluster.endpoints = tunnel.endpoint
+        output = self.cluster.ctl("list", "big", "--output=json", "--timeout=30s")
+        self.assertEqual(output.count(VALUE), NAMES)
+        self.assertFalse(tunnel.was_reset)
 
     def test_an_advancing_import_outlasts_its_timeout(self) -> None:
         self.use_slow_link()
