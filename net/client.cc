@@ -170,12 +170,14 @@ struct BlockingClient::Impl {
   // Written by the loop's thread after every step of the machine.
   std::atomic<uint64_t> session = 0;
   std::atomic<int64_t> valid_until_us = 0;
+  std::atomic<uint64_t> founding = 0;
   bool closing = false;  // loop's thread
   std::thread thread;
 
   void Publish() {
     session.store(client.client().session().value());
     valid_until_us.store(client.client().session_valid_until().micros());
+    founding.store(client.client().founding().value());
   }
 };
 
@@ -243,6 +245,10 @@ registry::ReadReply BlockingClient::Read(
 
 registry::SessionId BlockingClient::session() const {
   return registry::SessionId(impl_->session.load());
+}
+
+raft::FoundingId BlockingClient::founding() const {
+  return raft::FoundingId(impl_->founding.load());
 }
 
 bool BlockingClient::SessionAlive() const {

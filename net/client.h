@@ -155,6 +155,8 @@ class BlockingClient {
   // run out by this machine's clock. Always true for a permanent session that
   // is open. It becomes false before another client can get the names.
   bool SessionAlive() const;
+  // It changes when the client moves to a recreated cluster. 0: unknown.
+  raft::FoundingId founding() const;
 
  private:
   struct Impl;

@@ -141,6 +141,18 @@ TEST_F(ProcessEnvironmentTest, ARemovedNameEndsNoService) {
   EXPECT_EQ(replaced->Wait(), 123);
 }
 
+TEST_F(ProcessEnvironmentTest, AHolderNoticesTheRemovalOfItsNameAndRegistry) {
+  for (const std::string more : {"true", "registryctl drop services"}) {
+    Run("registryctl create services --kind=unique");
+    const Child holder =
+        Start("exec registryctl register services web 1 --hold --ttl=3s 2>&1");
+    Await(holder, "held until");
+    Run("registryctl unregister services web --force && " + more);
+    EXPECT_THAT(holder->ReadOutput(), HasSubstr("the name was taken away"));
+    EXPECT_NE(holder->Wait(), 0);
+  }
+}
+
 // The new cluster counts its revisions from 1, below what the watch knows.
 TEST_F(ProcessEnvironmentTest, AWatchContinuesInAReformattedCluster) {
   const std::string create = "registryctl create services --kind=unique; ";

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "net/client.h"
+#include "registry/client/cluster_ids.h"
 #include "registry/client/view.h"
 #include "registry/http_api/change_cursor.h"
 #include "registry/text/plain_detail.h"
@@ -134,6 +135,7 @@ int WatchAfter(const Invocation& ctl, const KeyRange& range,
   }
   const raft::Duration wait =
       std::min(kWatchWait, raft::Duration(ctl.timeout().value() / 2));
+  registry::ClusterIds cluster{.founding = client.founding()};
   registry::ChangeCursor cursor{.after = after};
   OutageNotices notices;
   while (!ReaderHasGone() && OutputStillWorks()) {
@@ -143,6 +145,11 @@ int WatchAfter(const Invocation& ctl, const KeyRange& range,
                                               .after = cursor.after,
                                               .skip = cursor.skip,
                                               .wait = wait});
+    if (!cluster.Adopt({.founding = client.founding()})) {
+      return ctl.Report(Error::kCompacted,
+                        "the cluster was recreated, and has other revisions; "
+                        "run `registryctl watch` without --after");
+    }
     if (reply.error == Error::kUnavailable) {
       const std::string cause =
           Shown(registry::PlainDetail(reply.error, reply.detail));

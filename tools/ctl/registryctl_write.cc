@@ -140,8 +140,13 @@ class NameLook {
       client_->Start(registry::ReadOperation(keys_), [gone = gone_, key = key_](
                                                          const auto& result) {
         const auto* reply = std::get_if<registry::ReadReply>(&result);
-        *gone = reply != nullptr && reply->error == Error::kOk &&
-                std::ranges::find(reply->keys, key) == reply->keys.end();
+        if (reply == nullptr) return;
+        // The registry may have been dropped after the name was removed.
+        if (reply->error == Error::kNotFound ||
+            (reply->error == Error::kOk &&
+             std::ranges::find(reply->keys, key) == reply->keys.end())) {
+          *gone = true;
+        }
       });
     }
     return *gone_;
