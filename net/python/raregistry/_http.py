@@ -8,12 +8,13 @@ from collections.abc import Generator
 from typing import Optional, TypeVar
 
 from raregistry._answers import encode
-from raregistry._requests import Request, Response
+from raregistry._requests import ClusterIds, Request, Response
 
 T = TypeVar("T")
 _Reading = Generator[None, None, T]  # yields when it needs more bytes
 _LINE_MAX = 64 * 1024
 _HEADERS_MAX = 200
+_ID_HEADERS = ("Raregistry-Cluster", "Raregistry-Founding")
 _STATUS = re.compile(rb"HTTP/1\.([01]) ([1-5]\d\d)(?: |$)")
 
 
@@ -21,7 +22,13 @@ class ProtocolError(Exception):
     """The peer sent something other than a complete HTTP response."""
 
 
-def encode_request(request: Request, host: str, prefix: str, secret: str) -> bytes:
+def encode_request(
+    request: Request,
+    host: str,
+    prefix: str,
+    secret: str,
+    expected: ClusterIds = ClusterIds(),
+) -> bytes:
     """Names go into the query, where proxies leave all their bytes alone."""
     target = urllib.parse.quote(encode(prefix + request.path), safe="/%?&=:+,@")
     if request.parameters:
@@ -32,6 +39,7 @@ def encode_request(request: Request, host: str, prefix: str, secret: str) -> byt
     lines = [f"{request.method} {target} HTTP/1.1", f"Host: {host}"]
     if secret:
         lines.append(f"Authorization: Bearer {secret}")
+    lines += [f"{name}: {one:016x}" for name, one in zip(_ID_HEADERS, expected) if one]
     if request.writes or request.events or request.body:
         lines.append(f"Content-Length: {len(request.body)}")
     return encode("\r\n".join(lines)) + b"\r\n\r\n" + request.body
@@ -50,6 +58,7 @@ class ResponseReader:
         self._body = bytearray()
         self._status = 0
         self._proxied = False
+        self._ids = ClusterIds()
         self._closed = False
         self._delivered = False
         self._steps = self._read()
@@ -72,13 +81,16 @@ class ResponseReader:
         streaming = self._request.stream and self._status == 200
         if streaming and self._request.events:
             part, self._body = bytes(self._body), bytearray()
-            return Response(self._status, part, self._proxied) if part else None
+            return self._response(part) if part else None
         if self._delivered:
             self._body.clear()
         elif self.finished or (streaming and b"\n" in self._body):
             self._delivered = True
-            return Response(self._status, bytes(self._body), self._proxied)
+            return self._response(bytes(self._body))
         return None
+
+    def _response(self, body: bytes) -> Response:
+        return Response(self._status, body, self._proxied, self._ids)
 
     def _read(self) -> _Reading[None]:
         status = 100
@@ -91,6 +103,7 @@ class ResponseReader:
             headers = yield from self._headers()
         self._status = status
         self._proxied = b"server" in headers or b"via" in headers
+        self._ids = ClusterIds(*(_id(headers, name) for name in _ID_HEADERS))
         assert match is not None
         if self._request.method == "HEAD" or status in (204, 304):
             pass
@@ -145,6 +158,13 @@ class ResponseReader:
         if self._closed:
             raise ProtocolError("the connection was closed")
         yield
+
+
+def _id(headers: dict[bytes, bytes], name: str) -> int:
+    text = headers.get(name.lower().encode(), b"0")
+    if not re.fullmatch(rb"[0-9a-f]{1,16}", text):
+        raise ProtocolError(f"the response has an invalid {name}: {text[:20]!r}")
+    return int(text, 16)
 
 
 def _number(text: bytes, base: int) -> int:

@@ -55,6 +55,7 @@ class Machine:
         self.counters = Counters(self.nodes, self.sessions)
         self.actors = ActorCalls(self.nodes, self.sessions)
         self.calls: dict[Call, Task] = {}
+        self.nodes.cluster.on_replaced = self._on_replaced
 
     def start(self, call: Call) -> None:
         def done(result: Any, error: Optional[Exception]) -> None:
@@ -105,6 +106,10 @@ class Machine:
     @property
     def idle(self) -> bool:
         return not self.scheduler.tasks
+
+    def _on_replaced(self) -> None:
+        self.sessions.lose_all()
+        self.nodes.interrupt_waits()
 
     def _await_sessions(self, timeout: float) -> Steps[None]:
         deadline = self.scheduler.now + min(timeout, self.sessions.lease)

@@ -85,6 +85,7 @@ class Network:
         self._resolving: dict[_Connection, None] = {}
         self._uploads: dict[Exchange, _Connection] = {}
         self._now = 0.0
+        self.on_idle_closed: Callable[[], None] = lambda: None
         # poll(2) has no limit on descriptor numbers, and no state to share in a fork.
         self._selector = selectors.PollSelector()
         self._selector.register(waker.reading, _READ)
@@ -166,6 +167,7 @@ class Network:
     def _advance(self, connection: _Connection) -> None:
         exchange, steps = connection.exchange, connection.steps
         if exchange is None or steps is None:  # the peer closed an idle connection
+            self.on_idle_closed()
             return self._drop(connection)
         self._resolving.pop(connection, None)
         try:
@@ -225,7 +227,9 @@ class Network:
         endpoint, request = self._endpoints[connection.node], exchange.request
         link = connection.socket or (yield from self._connect(connection))
         secret = self._credentials.secret(endpoint, connection.local)
-        message = encode_request(request, str(endpoint), endpoint.prefix, secret)
+        message = encode_request(
+            request, str(endpoint), endpoint.prefix, secret, exchange.expected
+        )
         data = memoryview(message)
         exchange.on_sending()
         connection.unwritten = len(data)

@@ -11,9 +11,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Callable, Optional, Union
 
-from raregistry._answers import Error, OutcomeUnknown, Unavailable, unknown_outcome
+from raregistry._answers import Error, Lost, OutcomeUnknown, Unavailable
+from raregistry._answers import unknown_outcome
+from raregistry._cluster import OwnCluster
 from raregistry._requests import PROBE, Abort, Effect, Exchange, Reply, Request
-from raregistry._requests import Response, Send, classify
+from raregistry._requests import Response, Send, classify, other_cluster
 from raregistry._tasks import NEVER, Gate, Scheduler, Signal, Steps, Task, Ticket, Wait
 from raregistry._window import Window
 
@@ -43,6 +45,7 @@ class Nodes:
         # A single address gets a second attempt too: it may be a load balancer.
         self.patience = timeout / (4 if len(addresses) > 1 else 2)
         self.effects: list[Effect] = []
+        self.cluster = OwnCluster(scheduler, len(addresses), lease, timeout)
         self.current = 0
         self.responded = [-NEVER] * len(addresses)
         self.silent = [-NEVER] * len(addresses)  # when an attempt was last overdue
@@ -159,6 +162,7 @@ class Nodes:
     def start(self, node: int, request: Request, signal: Signal) -> Exchange:
         exchange = Exchange(node, request, self.scheduler.now, signal)
         exchange.arrivals = self._arrivals
+        exchange.expected = self.cluster.former_ids(request) or self.cluster.ids
         self.effects.append(Send(exchange))
         may_take_long = request.wait > self.patience or request.has_receipt
         if may_take_long and len(self.addresses) > 1:
@@ -178,6 +182,27 @@ class Nodes:
         if not waiting and exchange.node in self._monitors:
             self._monitors.pop(exchange.node).cancel()
 
+    def outcome(self, exchange: Exchange) -> Union[Reply, Error]:
+        """Like `classify`, but only the client's own cluster can decide a request."""
+        result, address = exchange.result, self.addresses[exchange.node]
+        if isinstance(result, Response):
+            if not self.cluster.accepts(exchange, result):
+                return other_cluster(exchange, result, address)
+            self.responded[exchange.node] = self.scheduler.now
+            if exchange.misdirected:
+                if self.cluster.former_ids(exchange.request) is None:
+                    return other_cluster(exchange, result, address)
+                lost = Lost("the cluster was recreated", "session_expired")
+                return Reply(exchange, refusal=lost)
+        return classify(exchange, address)
+
+    def interrupt_waits(self) -> None:
+        """Makes long polls and subscriptions try another node."""
+        for waiting in self._waiting:
+            for exchange in waiting:
+                exchange.overdue = True
+                exchange.signal.notify()
+
     def leave(self, node: int) -> None:
         if self.current == node:
             self.current = (node + 1) % len(self.addresses)
@@ -196,11 +221,11 @@ class Nodes:
             finally:
                 self.abort(probe)
             result = probe.result
-            if isinstance(result, Response) and not (
-                b"no_leader" in result.body or b"stuck" in result.body
-            ):
-                continue
+            if isinstance(result, Response) and self.cluster.accepts(probe, result):
+                if not (b"no_leader" in result.body or b"stuck" in result.body):
+                    continue
             self.silent[node] = clock.now
+            self.cluster.on_miss(node)
             self.leave(node)
             for exchange in self._waiting[node]:
                 # The probe may be queued behind the bytes of this exchange.
@@ -339,12 +364,11 @@ class _Retries:
                 if not exchange.overdue and now >= self._due(exchange):
                     exchange.overdue = True
                     nodes.silent[exchange.node] = now
+                    nodes.cluster.on_miss(exchange.node)
                     nodes.leave(exchange.node)
                 continue
             self._open.remove(exchange)
-            if isinstance(exchange.result, Response):
-                nodes.responded[exchange.node] = now
-            outcome = classify(exchange, nodes.addresses[exchange.node])
+            outcome = nodes.outcome(exchange)
             if isinstance(outcome, Error) or not exchange.request.stream:
                 nodes.abort(exchange)
             if isinstance(outcome, Reply):
@@ -364,8 +388,9 @@ class _Retries:
 
     def _failed(self, exchange: Exchange, error: Error) -> None:
         self._nodes.leave(exchange.node)
-        if exchange.sent and not error.name:
+        if exchange.sent and not error.name and not exchange.misdirected:
             exchange.request.parameters.update(exchange.request.after_loss)
+        self._nodes.cluster.on_miss(exchange.node)
         # A node's own explanation is more useful than another node's closed port.
         if error.name or self._error is None or not self._error.name:
             self._error = error

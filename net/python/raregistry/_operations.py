@@ -176,6 +176,7 @@ class Watch:
         self._where = where  # the registry and the prefix
         self._state: _State = {}
         self._after: Optional[int] = None  # None: the names must be listed
+        self._generation = 0  # of the cluster that `_after` refers to
         self.unread: collections.deque[Change] = collections.deque()
 
     def fill(self, nodes: Nodes) -> Steps[None]:
@@ -202,13 +203,23 @@ class Watch:
     def _request(self, after: int, seconds: float) -> Request:
         where: Parameters = {**self._where, "after": after, "wait": duration(seconds)}
         return Request(
-            "GET", "/v1/changes", where, expects="changes", wait=seconds, page=True
+            "GET",
+            "/v1/changes",
+            where,
+            expects="changes",
+            wait=seconds,
+            page=True,
+            generation=self._generation,
         )
 
     def _follow(self, nodes: Nodes, after: int) -> Steps[Sequence[Change]]:
         # Only a request that does not wait shows promptly that an outage has ended.
         end = nodes.scheduler.now if self._outages.stale else NEVER
         reply = yield from nodes.poll(lambda left: self._request(after, left), end)
+        if self._generation != nodes.cluster.generation:
+            self._warn("a watch lists its names again: the cluster was recreated")
+            self._after = None
+            return ()
         if reply.refused("compacted"):
             self._warn(f"a watch lists its names again: {reply.refusal}")
         if reply.refused("compacted") or reply.refused("not_found"):
@@ -220,6 +231,7 @@ class Watch:
 
     def _synchronize(self, nodes: Nodes) -> Steps[Sequence[Change]]:
         """Lists the names, and returns how they differ from the known state."""
+        self._generation = nodes.cluster.generation
         # This lookup reports a revision even if the registry does not exist yet.
         name = {"registry": self._where["registry"], "gone": ""}
         request = lookup_request({**name, "key": self._where["prefix"] or "-"})
@@ -240,10 +252,14 @@ class Watch:
         # Later pages show later revisions. The changes in between align them.
         while after < newest:
             reply = yield from nodes.send(self._request(after, 0))
+            if self._generation != nodes.cluster.generation:
+                break
             if reply.refused("compacted") or reply.refused("not_found"):
                 return ()
             _apply(state, reply.accepted())
             after = reply.fields["revision"]
+        if self._generation != nodes.cluster.generation:
+            return ()
         before, self._state, self._after = self._state, state, after
         return _differences(before, state)
 

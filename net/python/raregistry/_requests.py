@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 import json
-from typing import Optional, Union
+from typing import NamedTuple, Optional, Union
 
 from raregistry._answers import Error, Json, NoSpace, OutcomeUnknown, Unavailable
 from raregistry._answers import Value, to_bytes, to_error
@@ -13,6 +13,16 @@ from raregistry._tasks import NEVER, Signal
 Parameters = dict[str, Union[str, int]]
 LARGE = 2048  # bytes; the progress of a smaller body is not tracked
 _CALL_TIMEOUT_MAX = 60  # the limit of the nodes
+
+
+class ClusterIds(NamedTuple):
+    """The cluster ID and the founding ID. An ID of 0 matches anything."""
+
+    cluster: int = 0
+    founding: int = 0
+
+    def matches(self, other: ClusterIds) -> bool:
+        return all(a == b or not a or not b for a, b in zip(self, other))
 
 
 @dataclasses.dataclass(frozen=True)
@@ -31,6 +41,7 @@ class Request:
     page: bool = False  # the node chooses its size, so it times out only in silence
     # Later attempts get these parameters, if a node dies while it has the request.
     after_loss: Parameters = dataclasses.field(default_factory=dict)
+    generation: Optional[int] = None  # of the cluster whose revision it names
 
     @property
     def writes(self) -> bool:
@@ -46,6 +57,7 @@ class Response:
     status: int
     body: bytes
     proxied: bool = False  # it has a header that only a proxy adds
+    ids: ClusterIds = ClusterIds()
 
 
 class Exchange:
@@ -56,6 +68,7 @@ class Exchange:
         self.request = request
         self.started = now
         self.signal = signal
+        self.expected = ClusterIds()  # a node of another cluster refuses the request
         self.sent = False
         self.result: Union[None, Response, Error] = None
         self.open = True  # false once the network has finished with it
@@ -69,6 +82,12 @@ class Exchange:
         self.arrivals: dict[Exchange, int] = {}
         self.advanced = -NEVER
         self.response_began = NEVER
+
+    @property
+    def misdirected(self) -> bool:
+        """Whether the response is from another cluster than the request expected."""
+        result = self.result
+        return isinstance(result, Response) and not self.expected.matches(result.ids)
 
     def on_sending(self) -> None:
         """From now on the request may reach the node."""
@@ -175,9 +194,7 @@ def classify(exchange: Exchange, address: str) -> Union[Reply, Error]:
             error, (Unavailable, OutcomeUnknown)
         ):
             return Reply(exchange, refusal=error)
-        # A proxy may have sent an idempotent request to another node first.
-        repeated = result.proxied and request.method in ("PUT", "DELETE")
-        if isinstance(error, OutcomeUnknown) or repeated:
+        if isinstance(error, OutcomeUnknown) or _may_be_repeated(request, result):
             doubt = failure(str(error), error.name, detail=error.detail)
             doubt.short_of = error.short_of
             return doubt
@@ -188,6 +205,19 @@ def classify(exchange: Exchange, address: str) -> Union[Reply, Error]:
         f"{address} sent a response that is not from RaRegistry:"
         f" HTTP status {result.status}, {excerpt}"
     )
+
+
+def other_cluster(exchange: Exchange, response: Response, address: str) -> Error:
+    """Like `classify`, for a response from a cluster that the request was not for."""
+    request = exchange.request
+    harmless = exchange.misdirected and not _may_be_repeated(request, response)
+    failure = OutcomeUnknown if request.writes and not harmless else Unavailable
+    return failure(f"{address} belongs to another cluster: check the endpoints")
+
+
+def _may_be_repeated(request: Request, response: Response) -> bool:
+    """A proxy may have sent an idempotent request to another node first."""
+    return response.proxied and request.method in ("PUT", "DELETE")
 
 
 def _parse(body: bytes) -> Optional[Json]:

@@ -188,6 +188,7 @@ class Runner:
             raise
 
     def _loop(self, machine: Machine, network: Network) -> None:
+        network.on_idle_closed = machine.sessions.disconnected.notify
         while True:
             for _ in range(min(len(self._commands), _COMMANDS_PER_ITERATION)):
                 self._execute(machine, self._commands.popleft())

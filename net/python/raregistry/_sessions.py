@@ -29,6 +29,7 @@ _STREAMS_MAX = 256  # further sessions of holds rely on their lease alone
 _UNANSWERED_KEPT = 8  # stream attempts, when a later one is confirmed
 _UNCONFIRMED_MAX = 64  # stream attempts; the client then gives the session up
 RETRY_PAUSE = 0.2
+_EARLY_RENEWAL_PAUSE = 1.0  # a proxy may close the connection after every response
 
 
 class Purpose(enum.Enum):
@@ -94,6 +95,7 @@ class Sessions:
         self._sends_identity = True  # false while the nodes are known to refuse it
         self._joinable: dict[Purpose, Session] = {}
         self._streams = 0
+        self.disconnected = Signal()  # a node has closed an idle connection
         self.live: dict[Session, None] = {}
         self.keep_unused = True
         # The numbers of the latest sessions whose end the cluster has not confirmed.
@@ -138,6 +140,14 @@ class Sessions:
         self.keep_unused = False
         for session in tuple(self.live):
             self.retire(session)
+
+    def lose_all(self) -> None:
+        """The cluster was replaced. A session that is still opening opens there."""
+        self.abandoned.clear()
+        for session in tuple(self.live):
+            if session.number:
+                self._nodes.cluster.lose_session(session.name)
+                self.end(session, delete=False)
 
     def confirm(self, session: Session, reply: Reply, number: Optional[int]) -> bool:
         """Ends the session if `reply`, which shows session `number`, says it expired.
@@ -249,7 +259,7 @@ class Sessions:
         due = opened.exchange.started + self.lease / 3
         version = session.cluster_version
         while not session.ended:
-            yield Wait(due)
+            yield from self._await_renewal(session, due)
             if not (session.users or session.used or session.orders_messages):
                 return self.end(session)
             session.used = session.users > 0
@@ -268,6 +278,15 @@ class Sessions:
                 session.removed.update(removals["processes"])
                 session.gaps += removals["incomplete"]
                 session.changed.notify()
+
+    def _await_renewal(self, session: Session, due: float) -> Steps[None]:
+        """A closed connection may mean that the cluster is being recreated. A session
+        without a stream must learn that before the new cluster gives out its names."""
+        earliest = due - self.lease / 3 + _EARLY_RENEWAL_PAUSE
+        while self._clock.now < due:
+            yield Wait(due, self.disconnected)
+            if session.users and not session.tied:
+                due = min(due, earliest)
 
     def _renewal_patience(self, session: Session) -> float:
         """Attempts get more frequent as the lease runs out, because a load balancer

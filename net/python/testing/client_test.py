@@ -21,7 +21,7 @@ from unittest import mock
 import raregistry.aio
 from raregistry import Invalid, OutcomeUnknown, _core, _log, _network
 from raregistry._endpoints import Credentials, parse_endpoints
-from raregistry._requests import Exchange, Request, Send
+from raregistry._requests import Abort, Exchange, Request, Send
 from raregistry._tasks import Signal
 
 PATIENCE = 30
@@ -125,6 +125,24 @@ class ReuseTest(NodeTest):
         self.assertEqual([self.call(0, 100), self.call(0.5, 100)], [100, 100])
         self.network.perform([], 5)
         self.assertEqual(len(self.network._connections), _network._IDLE_MAX)
+
+    def test_an_abort_resets_the_connection_unless_it_is_orderly(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        endpoints = parse_endpoints(f"127.0.0.1:{listener.getsockname()[1]}", False)
+        network = _network.Network(endpoints, Credentials("", None))
+        self.addCleanup(network.close)
+        for orderly in (False, True):
+            exchange = Exchange(0, Request("PUT", "/", stream=True), 0, Signal())
+            network.perform([Send(exchange)], 0)
+            while not exchange.sent:
+                network.poll(PATIENCE)
+            with listener.accept()[0] as link:
+                self.assertTrue(link.recv(4096).endswith(b"\r\n\r\n"))
+                network.perform([Abort(exchange, orderly)], 0)
+                if orderly:
+                    self.assertEqual(link.recv(1), b"")
+                else:
+                    self.assertRaises(ConnectionResetError, link.recv, 1)
 
     def test_a_call_avoids_a_closed_connection(self):
         self.call(0)

@@ -10,7 +10,7 @@ import dataclasses
 import json
 from typing import Any, Callable, Optional
 
-from raregistry._requests import Parameters, Request, Response
+from raregistry._requests import ClusterIds, Parameters, Request, Response
 
 Fields = dict[str, Any]
 Owner = tuple[int, int]  # a session number and a process
@@ -67,8 +67,9 @@ def _value(request: Request) -> Any:
 
 
 class ClusterModel:
-    def __init__(self, version: int) -> None:
+    def __init__(self, version: int, ids: ClusterIds = ClusterIds()) -> None:
         self.version = version
+        self.ids = ids
         self.now = 0.0
         self.revision = 1
         self.sessions: dict[str, Session] = {}

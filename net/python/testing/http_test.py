@@ -5,7 +5,7 @@ import unittest
 from raregistry import Denied, OutcomeUnknown, Unavailable
 from raregistry._endpoints import Credentials, Endpoint, parse_endpoints
 from raregistry._http import ProtocolError, ResponseReader, encode_request
-from raregistry._requests import Exchange, Request, Response, classify
+from raregistry._requests import ClusterIds, Exchange, Request, Response, classify
 from raregistry._subscriptions import EventReader
 from raregistry._tasks import Signal
 
@@ -65,6 +65,16 @@ class ReaderTest(unittest.TestCase):
             OK + b"a: b\r\n" * 1000 + b"\r\n",
         ]:
             self.assertRaises(ProtocolError, read, message, 7)
+
+    def test_cluster_ids(self):
+        ids = ClusterIds(0xC1, 0xF1)
+        headers = (
+            b"Raregistry-Cluster: 00000000000000c1\r\n"
+            b"Raregistry-Founding: 00000000000000f1\r\n\r\n"
+        )
+        self.assertTrue(encode_request(GET, "h:1", "", "", ids).endswith(headers))
+        self.assertEqual(read(OK + headers, 7)[0], [Response(200, b"", ids=ids)])
+        self.assertRaises(ProtocolError, read, OK + headers.replace(b"c1", b"x"), 7)
 
     def test_names_cannot_change_the_request(self):
         request = Request("GET", "/v1/a b\r\n", {"key": "é&\r\n\udcff"})

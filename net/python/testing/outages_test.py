@@ -8,7 +8,7 @@ from raregistry import Invalid, Unavailable
 from raregistry._holds import Hold
 from raregistry._machine import CLOSED, Call, Machine
 from raregistry._nodes import LONG_POLL
-from raregistry._operations import Watch
+from raregistry._operations import Watch, _apply
 from raregistry._requests import Exchange, Parameters, Request, Response, Send
 from raregistry._subscriptions import Subscription
 from world import LEASE, TIMEOUT, Client, World
@@ -39,6 +39,36 @@ class NamesTest(unittest.TestCase):
         self.assertIn("the watch of 'r/quiet' is not current", self.reports.pop())
         self.world.run(TIMEOUT)
         self.assertEqual(self.reports, ["the watch of 'r/quiet' is current again"])
+
+    def test_a_watch_lists_its_names_again_after_compacted(self) -> None:
+        other, cluster = Client(self.world, "other"), self.world.cluster
+        self.hold(other, "removed")
+        self.hold(other, "kept")
+        watch = Watch({"registry": "r", "prefix": ""}, self.reports.append)
+
+        def read() -> list[tuple[str, str]]:
+            call = Call(lambda machine: watch.fill(machine.nodes), lambda *_: None)
+            watch.unread.clear()
+            self.client.do(lambda: self.client.machine.start(call))
+            self.world.run(1)
+            return [(one.event, one.registration.key) for one in watch.unread]
+
+        self.assertEqual(len(read()), 2)
+        cluster.force_out("removed")
+        for _ in range(1000):
+            cluster.rewrite("kept")
+        self.assertEqual(read(), [("unregistered", "removed"), ("updated", "kept")])
+        self.assertIn("lists its names again", self.reports[0])
+
+    def test_a_change_of_a_later_release_is_understood(self) -> None:
+        holder = {"value": "v", "session": 2, "revision": 3, "modified": 3, "new": 1}
+        added = {"event": "registered", "key": "k", "revision": 3, "new": 1}
+        added["registration"] = holder
+        removed = {**added, "event": "unregistered", "revision": 4, "reason": "new"}
+        state: dict[Any, Any] = {}
+        changes = _apply(state, {"changes": [added, removed], "new": 1})
+        self.assertEqual([one.reason for one in changes], [None, "new"])
+        self.assertEqual(state, {})
 
     def test_a_name_is_reported_unless_it_is_registered_again(self) -> None:
         for key in ("removed", "taken", "regained"):

@@ -12,12 +12,13 @@ import sys
 from collections.abc import Sequence
 from typing import Any, Callable, Optional
 
+from cluster_model import ClusterModel
 from raregistry import AlreadyRegistered, Change, LockTimeout, Lost, OutcomeUnknown
 from raregistry import Unavailable, Value
 from raregistry._holds import Hold
 from raregistry._machine import Call, Machine
 from raregistry._operations import Watch
-from raregistry._requests import Request
+from raregistry._requests import ClusterIds, Request
 from raregistry._tasks import Done, Steps
 from world import DELAY_MAX, LEASE, NODES, TIMEOUT, Client, World
 
@@ -36,6 +37,8 @@ class Profile:
     disasters: bool = False
     frozen_node: bool = False
     plain_locks: bool = False  # no holds, timeouts, cancellations or updates
+    # An address leads to another cluster, or the cluster is recreated, or both.
+    other_clusters: bool = False
 
 
 PROFILES = {
@@ -44,6 +47,7 @@ PROFILES = {
     "lossy": Profile(fault_rate=0.03),
     "disasters": Profile(fault_rate=0.01, disasters=True, frozen_node=True),
     "hostile": Profile(fault_rate=0.08, disasters=True, frozen_node=True),
+    "other clusters": Profile(fault_rate=0.01, other_clusters=True),
 }
 
 
@@ -72,6 +76,7 @@ class Simulation:
         self.seen: collections.Counter[str] = collections.Counter()
         self._reliable = not profile.fault_rate and not profile.disasters
         self._busy = True
+        self._old_leases_end = 0.0  # after the cluster was recreated
         self._uses: dict[Hold, Use] = {}
         self._requests: dict[Hold, tuple[Client, Call]] = {}
         self._tokens: dict[tuple[str, int], Hold] = {}
@@ -89,6 +94,8 @@ class Simulation:
                 self._later(1, self._acquire, client)
             self._later(3, self._add, client)
         self._later(10, self._disturb)
+        if self.profile.other_clusters:
+            self._later(10, self._change_clusters)
         world.run(_BUSY_SECONDS, self._check_holders)
         self._busy, world.fault_rate = False, 0
         world.run(_CALM_SECONDS, self._check_holders)
@@ -232,6 +239,24 @@ class Simulation:
                 world.cluster.rewrite(key)
         self._later(8, self._disturb)
 
+    def _change_clusters(self) -> None:
+        world = self.world
+        # A client belongs to the first cluster that responds.
+        if not all(one.machine.nodes.cluster.ids.cluster for one in self.clients):
+            return self._later(1, self._change_clusters)
+        kind = self.random.choice(("foreign", "same token", "recreated", "both"))
+        self.seen[kind] += 1
+        if kind != "recreated":
+            ids = ClusterIds(1 if kind == "same token" else 2, 99)
+            node = self.random.randrange(NODES)
+            world.foreign[node] = ClusterModel(world.cluster.version, ids)
+            for client in self.clients:
+                world.close_connections(client)
+        if kind in ("recreated", "both"):
+            world.recreate(self.clients)
+            self._old_leases_end = world.outage_until
+            world.at(self._old_leases_end, self._tokens.clear)
+
     # The rules.
 
     def _require(self, condition: object, rule: str, evidence: object) -> None:
@@ -240,6 +265,10 @@ class Simulation:
 
     def _check_holders(self) -> None:
         names, now = self.world.cluster.names, self.world.now
+        for foreign in self.world.foreign.values():
+            self._require(foreign.revision == 1, "foreign write", foreign.sessions)
+        if now < self._old_leases_end:
+            return
         for hold, use in self._uses.items():
             if not hold.valid(now):
                 self._require(not self._reliable, "needless loss", hold.key)
@@ -297,7 +326,7 @@ def sweep(seeds: range) -> collections.Counter[str]:
     seen: collections.Counter[str] = collections.Counter()
     for seed in seeds:
         for name, profile in PROFILES.items():
-            for version in (3, 4):
+            for version in (4,) if profile.other_clusters else (3, 4):
                 simulation = Simulation(seed, version, profile)
                 try:
                     simulation.run()

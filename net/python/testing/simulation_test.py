@@ -5,11 +5,12 @@ import math
 import unittest
 from unittest import mock
 
-from cluster_model import Visit, problem
+from cluster_model import ClusterModel, Visit, problem
 from raregistry import _holds, _nodes, _operations, _sessions
+from raregistry._cluster import OwnCluster
 from raregistry._holds import Hold, Holds
 from raregistry._machine import Call
-from raregistry._requests import value_request
+from raregistry._requests import ClusterIds, value_request
 from raregistry._sessions import Session, Sessions
 from simulation import PROFILES, Profile, Simulation, Violation, sweep
 from world import LEASE, TIMEOUT, Client, World
@@ -153,12 +154,63 @@ class ScheduleTest(unittest.TestCase):
             world.run(2 * LEASE)
         self.assertEqual((len(lost), lock.valid(world.now)), (10, True))
 
+    def test_a_waiter_stays_with_its_cluster(self):
+        for ids in (ClusterIds(2, 2), ClusterIds(1, 2)):
+            world = World(0, 4)
+            world.foreign[1] = ClusterModel(4, ids)
+            first, second = Client(world, "first"), Client(world, "second")
+            self.start(first, "a", 0)
+            world.run(1)
+            self.start(second, "a", 0)
+            world.run(5 * LEASE)  # An idle client hears nothing from its cluster.
+            second.machine.nodes.current = 1
+            waiter = self.start(second, "a", math.inf)
+            world.run(1)
+            world.close_connections(second)
+            world.run(3 * LEASE)
+            self.assertEqual((waiter.token, waiter.ended), (0, False))
+            self.assertFalse(world.foreign[1].sessions)
+
+    def test_a_closed_connection_hastens_the_renewal_of_a_lock(self):
+        """A new cluster gives out names 1.5 s after its start by default."""
+        world = World(0, 4)
+        client = Client(world, "client")
+        lock = self.start(client, "a", 0)
+        world.run(0.1)
+        before = world.requests
+        for _ in range(100):  # A proxy that keeps closing connections costs little.
+            client.do(client.machine.sessions.disconnected.notify)
+            world.run(0.1)
+        self.assertLess(world.requests - before, 20)
+        self.assertTrue(lock.valid(world.now))
+        world.recreate([client])
+        world.run(1.2)
+        self.assertFalse(lock.valid(world.now))
+
+    def test_a_client_moves_to_a_recreated_cluster(self):
+        """It moves at once only if the new cluster responds at every address."""
+        for frozen in (False, True):
+            world = World(0, 4)
+            client = Client(world, "client")
+            lock, name = self.start(client, "a", 0), self.start(client, "b")
+            world.run(1)
+            world.frozen_until[2] = math.inf if frozen else 0
+            world.recreate([client])
+            world.run(0.5)
+            self.assertEqual((lock.ended, name.ended), (not frozen, not frozen))
+            world.run(2 * LEASE)
+            again = self.start(client, "a", 0)
+            world.run(TIMEOUT)
+            self.assertTrue(lock.ended and name.ended and again.valid(world.now))
+            self.assertEqual(len(world.cluster.sessions), 1)
+
 
 class SimulationTest(unittest.TestCase):
     def test_seeds(self):
         seen = sweep(range(4))
         for event in ("cancellation", "loss", "LockTimeout", "OutcomeUnknown", "Lost"):
             self.assertGreater(seen[event], 0, event)
+        self.assertTrue(seen["foreign"] + seen["same token"] and seen["recreated"])
 
     def test_a_seed_determines_the_run(self):
         first, second = (Simulation(7, 4, PROFILES["hostile"]) for _ in range(2))
@@ -220,6 +272,15 @@ class PlantedBugTest(unittest.TestCase):
     def test_broken_stream_is_ignored(self):
         with mock.patch.object(Session, "valid", lambda one, now: now < one.lease_end):
             self.assert_found("true without the name", "disasters", 4)
+
+    def test_cluster_ids_are_not_sent(self):
+        with mock.patch.object(OwnCluster, "former_ids", lambda *_: ClusterIds()):
+            self.assert_found("foreign write", "other clusters", 4)
+
+    def test_watch_continues_in_a_recreated_cluster(self):
+        with mock.patch.object(OwnCluster, "generation", 0):
+            with mock.patch.object(OwnCluster, "lose_session", lambda *_: None):
+                self.assert_found("watch", "other clusters", 4)
 
     def test_whole_lease_is_trusted(self):
         with mock.patch.object(_sessions, "_LEASE_TRUSTED", 1.1):

@@ -7,12 +7,13 @@ import heapq
 import itertools
 import math
 import random
-from typing import Callable
+from typing import Callable, Optional
 
 from cluster_model import ClusterModel, Visit, problem
 from raregistry._answers import Unavailable
 from raregistry._machine import Machine
-from raregistry._requests import Exchange, Parameters, Request, Response, Send
+from raregistry._requests import ClusterIds, Exchange, Parameters, Request, Response
+from raregistry._requests import PROBE, Send
 
 NODES = 3
 LEASE = 6.0
@@ -29,6 +30,7 @@ class Link:
     exchange: Exchange
     visit: Visit
     arrival: float = 0
+    cluster: Optional[ClusterModel] = None  # which the request has reached
 
 
 class Client:
@@ -66,7 +68,9 @@ class World:
 
     def __init__(self, seed: int, version: int) -> None:
         self.random = random.Random(seed)
-        self.cluster = ClusterModel(version)
+        self.cluster = ClusterModel(version, ClusterIds(1, 1))
+        self.foreign: dict[int, ClusterModel] = {}  # by the address that leads there
+        self.states_ids = version >= 4  # otherwise the nodes ignore the headers too
         self.now = 0.0
         self.fault_rate = 0.0
         self.frozen_until = [0.0] * NODES
@@ -111,7 +115,7 @@ class World:
     def disconnect(self, link: Link, orderly: bool) -> None:
         def notice() -> None:
             if not self._postponed(link, notice):
-                self.cluster.disconnect(link.visit, orderly)
+                (link.cluster or self.cluster).disconnect(link.visit, orderly)
 
         self.at(max(self.now, link.arrival) + self._delay(), notice)
 
@@ -119,6 +123,17 @@ class World:
         """A proxy stops. The nodes see an orderly end, as if the client had died."""
         for link in tuple(client.links.values()):
             self._fail(link, orderly=link.exchange.result is not None)
+        client.do(client.machine.sessions.disconnected.notify)
+
+    def recreate(self, clients: list[Client]) -> None:
+        """Revisions start again. The new cluster waits a lease before it serves."""
+        old = self.cluster
+        ids = ClusterIds(old.ids.cluster, old.ids.founding + 1)
+        self.cluster = ClusterModel(old.version, ids)
+        self.cluster.now, self.cluster.counter = self.now, old.counter
+        self.outage_until = self.now + LEASE
+        for client in clients:
+            self.close_connections(client)
 
     def _tick(self) -> None:
         if self.now < self.outage_until:
@@ -150,10 +165,19 @@ class World:
     def _arrive(self, link: Link) -> None:
         if self._postponed(link, lambda: self._arrive(link)):
             return
-        if self.now < self.outage_until or self._fault():
+        cluster = link.cluster = self.foreign.get(link.exchange.node, self.cluster)
+        if link.exchange.request is not PROBE and self._mismatch(link):
+            self._respond(link, problem(412, "invalid"))
+        elif self.now < self.outage_until or self._fault():
             self._respond(link, problem(503, "unavailable"))
         else:
-            self.cluster.arrive(link.visit)
+            cluster.arrive(link.visit)
+
+    def _mismatch(self, link: Link) -> bool:
+        return not link.exchange.expected.matches(self._stated_ids(link))
+
+    def _stated_ids(self, link: Link) -> ClusterIds:
+        return link.cluster.ids if link.cluster and self.states_ids else ClusterIds()
 
     def _respond(self, link: Link, response: Response) -> None:
         if self._postponed(link, lambda: self._respond(link, response)):
@@ -165,6 +189,7 @@ class World:
             return
         if self._fault() and link.exchange.request.writes:
             response = problem(504, "outcome_unknown")
+        response = dataclasses.replace(response, ids=self._stated_ids(link))
         self.at(self.now + self._delay(), lambda: self._deliver(link, response))
 
     def _repeat(self, request: Request, response: Response) -> None:
@@ -173,9 +198,9 @@ class World:
         taken = response.status == 409 and "wait" not in request.parameters
         refused = taken or response.status == 503
         if registers and refused and self.random.random() < 10 * self.fault_rate:
-            visit = Visit(request, lambda _: None)
+            visit, cluster = Visit(request, lambda _: None), self.cluster
             late = self.now + self.random.random() * DELAY_MAX
-            self.at(late, lambda: self.cluster.arrive(visit))
+            self.at(late, lambda: cluster.arrive(visit))
 
     def _deliver(self, link: Link, response: Response) -> None:
         def receive() -> None:

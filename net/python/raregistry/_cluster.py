@@ -1,0 +1,91 @@
+"""Decides which cluster a client belongs to. This module does no I/O.
+
+The client keeps the IDs of the first node that states them. It never uses a node with
+another cluster ID. Another founding ID can mean that the cluster was recreated, but
+also that an address leads to the wrong machine, where a lock would get a second holder.
+The client therefore moves only if every address has another founding ID, or if its own
+cluster has not responded at any address for a whole lease.
+"""
+
+from __future__ import annotations
+
+from typing import Callable, Optional
+
+from raregistry._requests import ClusterIds, Exchange, Request, Response
+from raregistry._tasks import NEVER, Scheduler
+
+
+class OwnCluster:
+    def __init__(
+        self, clock: Scheduler, addresses: int, lease: float, timeout: float
+    ) -> None:
+        self.ids = ClusterIds()
+        self.on_replaced: Callable[[], None] = lambda: None
+        self._clock = clock
+        self._addresses = addresses
+        self._lease = lease
+        self._idle_after = lease + timeout
+        self._former: list[ClusterIds] = []  # by generation
+        self._lost_sessions: dict[str, int] = {}  # their generations, by name
+        # The present silence of the cluster.
+        self._missed: set[int] = set()
+        self._recreated: set[int] = set()
+        self._first_miss = self._last_miss = -NEVER
+
+    @property
+    def generation(self) -> int:
+        """How often the client has moved to a recreated cluster."""
+        return len(self._former)
+
+    def lose_session(self, name: str) -> None:
+        """The session belongs to the cluster that was just replaced."""
+        self._lost_sessions.setdefault(name, self.generation - 1)
+
+    def former_ids(self, request: Request) -> Optional[ClusterIds]:
+        """The IDs of the replaced cluster, if the request makes sense only there."""
+        name = request.parameters.get("session")
+        session = str(name or request.path.removeprefix("/v1/sessions/"))
+        generation = self._lost_sessions.get(session, request.generation)
+        if generation is None or generation == self.generation:
+            return None
+        return self._former[generation]
+
+    def on_miss(self, node: int) -> None:
+        """An attempt at `node` has failed, or is overdue."""
+        now = self._clock.now
+        # An idle client sends nothing, so it learns nothing from silence.
+        if now > self._last_miss + self._idle_after:
+            self._end_silence()
+        if not self._missed:
+            self._first_miss = now
+        self._last_miss = now
+        self._missed.add(node)
+
+    def accepts(self, exchange: Exchange, response: Response) -> bool:
+        """Learns from a response, and returns whether it is from this cluster."""
+        own, stated = self.ids, response.ids
+        if own.matches(stated):
+            self.ids = ClusterIds(
+                own.cluster or stated.cluster, own.founding or stated.founding
+            )
+            # Other responses can come from a proxy or from an empty node.
+            if stated.founding or response.status == 200:
+                self._end_silence()
+            return True
+        # A late response from the former cluster must not bring the client back.
+        if stated.cluster != own.cluster or exchange.expected != own:
+            return False
+        self.on_miss(exchange.node)
+        self._recreated.add(exchange.node)
+        silent = self._clock.now >= self._first_miss + self._lease
+        if len(self._missed if silent else self._recreated) < self._addresses:
+            return False
+        self._former.append(own)
+        self.ids = stated
+        self._end_silence()
+        self.on_replaced()
+        return True
+
+    def _end_silence(self) -> None:
+        self._missed.clear()
+        self._recreated.clear()
