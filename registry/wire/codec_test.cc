@@ -257,6 +257,19 @@ TEST(CommandCodec, IgnoresFieldsOfALaterVersion) {
   EXPECT_EQ(DecodeCommand(later), command);
 }
 
+TEST(ProtocolCodec, AcceptsAResponseOfALaterVersion) {
+  const auto response_with = [](Reason reason) {
+    ReadReply reply;
+    reply.changes.emplace_back().gone = reason;
+    return ClientResponse{.id = 1, .body = reply};
+  };
+  const std::string later =
+      EncodeClientResponse(response_with(Reason{77})) + "\xc0\x3e\x01";
+  ClientResponse decoded;
+  ASSERT_TRUE(DecodeClientResponse(later, &decoded));
+  EXPECT_EQ(decoded, response_with(Reason::kUnknown));
+}
+
 // Release 1.2 ignores fields that it does not know, so a guard inside
 // `act_for` would be applied by some members and not by others.
 RC_GTEST_PROP(CommandCodec, OnlyAGuardedCommandNeedsVersionFour, ()) {

@@ -153,6 +153,20 @@ TEST_F(ProcessEnvironmentTest, AHolderNoticesTheRemovalOfItsNameAndRegistry) {
   }
 }
 
+TEST_F(ProcessEnvironmentTest, HoldersStopWhenTheirLeaseExpires) {
+  const Child locker = Start(
+      "exec registryctl lock job --ttl=2s -- sh -c 'echo begun; exec sleep "
+      "1000'");
+  Await(locker, "begun");
+  const Child holder =
+      Start("exec registryctl register locks web 1 --hold --ttl=2s 2>&1");
+  Await(holder, "held until");
+  cluster_->Kill(0);
+  EXPECT_EQ(locker->Wait(), 123);
+  EXPECT_THAT(holder->ReadOutput(), HasSubstr("the session is over"));
+  EXPECT_NE(holder->Wait(), 0);
+}
+
 // The new cluster counts its revisions from 1, below what the watch knows.
 TEST_F(ProcessEnvironmentTest, AWatchContinuesInAReformattedCluster) {
   const std::string create = "registryctl create services --kind=unique; ";

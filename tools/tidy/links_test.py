@@ -1,5 +1,7 @@
 """Every relative link in the Markdown files leads to an existing file and anchor.
 
+Likewise, the table of a client's duties names only tests that exist.
+
 A Bazel glob cannot cross packages, so the test finds the source tree through the
 symbolic link by which Bazel provides this file.
 """
@@ -19,6 +21,8 @@ TARGET = re.compile(
     r'\]\(<?([^\s)>]+)>?(?: "[^"]*")?\)|^\[[^\]]+\]: +(\S+)|(?:href|src)="([^"]+)"',
     re.M,
 )
+TEST_NAME = re.compile(r"^(?:TEST(?:_[FP])?\(\s*\w+,\s*| +def (?=test_))(\w+)", re.M)
+DUTY_CELL = re.compile(r"`\w+`(, `\w+`)*|Shared|Not needed: .+\.")
 
 
 def prose(path):
@@ -40,18 +44,18 @@ def anchors(text):
     return found | set(re.findall(r'<a (?:id|name)="([^"]+)"', text))
 
 
-def pages(root):
+def files(root, suffix):
     for directory, subdirectories, names in os.walk(root):
         subdirectories[:] = sorted(
             name for name in subdirectories if not name.startswith((".", "bazel-"))
         )
         for name in sorted(names):
-            if name.endswith(".md"):
+            if name.endswith(suffix):
                 yield pathlib.Path(directory, name)
 
 
 def broken_links(root):
-    for page in pages(root):
+    for page in files(root, ".md"):
         for groups in TARGET.findall(INLINE_CODE.sub("", prose(page))):
             link = "".join(groups)
             if re.match(r"[a-z][a-z0-9+.-]*:", link):
@@ -69,10 +73,38 @@ def broken_links(root):
                     yield f"{where}: no such anchor"
 
 
+def untested_duties(table, tests):
+    """The cells that name a missing test, or have neither a test nor a reason."""
+    for row in re.findall(r"^\| (?!Duty|\*\*)(.*) \|$", table, re.M):
+        duty, *cells = (cell.strip() for cell in row.split("|"))
+        if len(cells) != 4 or not cells[0].startswith("`"):
+            yield f"{duty} needs four cells, and a C++ test"
+        for cell in cells:
+            names = set(re.findall(r"`(\w+)`", cell))
+            if not DUTY_CELL.fullmatch(cell) or not names <= tests:
+                yield f"{duty} {cell}"
+
+
+class DutiesTest(unittest.TestCase):
+    def test_every_duty_names_existing_tests(self):
+        tests = set()
+        for path in files(ROOT, ("_test.cc", "_test.py")):
+            tests.update(TEST_NAME.findall(path.read_text(encoding="utf-8")))
+        table = (ROOT / "docs/internals/client-duties.md").read_text(encoding="utf-8")
+        self.assertEqual(list(untested_duties(table, tests)), [])
+        self.assertGreater(len(list(untested_duties(table, set()))), 30)
+
+    def test_a_missing_test_or_reason_is_found(self):
+        table = "| Do. | `A` | `A`, `B` | Shared | Not needed |\n"
+        self.assertEqual(
+            list(untested_duties(table, {"A"})), ["Do. `A`, `B`", "Do. Not needed"]
+        )
+
+
 class LinksTest(unittest.TestCase):
     def test_all_links_resolve(self):
         self.assertTrue((ROOT / "WORKSPACE").exists(), "the source tree was not found")
-        self.assertIn(ROOT / "docs/tutorial.md", pages(ROOT))
+        self.assertIn(ROOT / "docs/tutorial.md", files(ROOT, ".md"))
         broken = list(broken_links(ROOT))
         if broken:
             self.fail("broken links:\n" + "\n".join(broken))
