@@ -65,6 +65,13 @@ class WatchersTest : public testing::Test {
   Revision after_;  // of the last watcher that was taken
 };
 
+TEST_F(WatchersTest, AReusedRequestNumberReplacesTheWatcher) {
+  Add(Of(1, KeyRange::OfKey("c")));
+  EXPECT_EQ(watchers_.size(), 4u);
+  EXPECT_THAT(Wake("a"), ElementsAre(3));
+  EXPECT_THAT(Wake("c"), ElementsAre(1));
+}
+
 TEST_F(WatchersTest, OnlyThoseThatAskedForItWake) {
   EXPECT_THAT(Wake("a"), UnorderedElementsAre(1, 3));
   EXPECT_THAT(Wake("a"), IsEmpty());

@@ -31,6 +31,12 @@ size_t FrameSize(std::string_view bytes) {
   return raft::kFrameHeaderBytes + raft::little_endian::Get<uint32_t>(bytes, 0);
 }
 
+// Forwarding, unlike Raft, relies on TCP to deliver a frame at most once.
+bool MayArriveTwice(std::string_view frame) {
+  return raft::little_endian::Get<uint16_t>(frame, 8) !=
+         static_cast<uint16_t>(raft::FrameType::kForwarded);
+}
+
 }  // namespace
 
 int64_t TimeOnWire(const LinkProfile& profile, size_t bytes) {
@@ -271,7 +277,7 @@ bool SimNetwork::FrameMeetsFault(uint32_t connection, int side,
   const int64_t late = very_late ? draws.Between(0, kDuplicateLateUs)
                                  : draws.Exponential(kDuplicateMeanUs);
   const int64_t overtaken = draws.Exponential(kReorderMeanUs);
-  if (duplicate) {
+  if (duplicate && MayArriveTwice(frame)) {
     Launch({.connection = connection,
             .from_side = static_cast<uint8_t>(side),
             .stray = true,

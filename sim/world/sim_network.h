@@ -11,7 +11,8 @@
 //   drop, duplicate, reorder
 //                   whole frames between peers, never a Hello. A duplicate may
 //                   come seconds later, on the connection that then stands
-//                   between the two, across a restart of either
+//                   between the two, across a restart of either. Forwarded
+//                   frames are not Raft's, and are never duplicated
 //   corrupt         one bit of a frame changes (TCP's checksum lets some
 //                   through); ours must catch it
 //   block, hold     what arrives waits, and comes in one burst when the link

@@ -1,5 +1,6 @@
 #include "sim/world/sim_network.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -194,6 +195,18 @@ TEST_F(SimNetworkTest, LosesWholeFramesButNeverTheFirst) {
     EXPECT_NEAR(static_cast<double>(frames.size()), 50, 25);
     EXPECT_EQ(std::count(frames.begin(), frames.end(), "!"), 0);
   }
+}
+
+TEST_F(SimNetworkTest, NeverDuplicatesAForwardedFrame) {
+  SetAll({.duplicate = 1'000'000});
+  const ConnectionId id = SendNumbered(1);
+  std::string frame;
+  raft::AppendFrame(FrameType::kForwarded, "request", &frame);
+  network->transport(0)->Send(id, frame);
+  Run();
+  const std::vector<std::string> frames = Frames(1);
+  EXPECT_EQ(std::ranges::count(frames, "0"), 2);
+  EXPECT_EQ(std::ranges::count(frames, "request"), 1);
 }
 
 TEST_F(SimNetworkTest, DoublesAndReordersWholeFrames) {
