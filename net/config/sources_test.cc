@@ -72,6 +72,8 @@ TEST(VariablesTest, ANearMatchGetsAWarningWithoutItsValue) {
                     testing::Not(testing::ContainsRegex("private|\n")))))
         << ending;
   }
+  EXPECT_THAT(Warnings("MTLS", ClientVariables()),
+              testing::ElementsAre(testing::EndsWith("_MUTUAL_TLS?")));
   EXPECT_EQ(Warnings("CONFG", NodeVariables()).size(), 1U);
   EXPECT_EQ(Warnings("TSL", ClientVariables()).size(), 1U);
   EXPECT_EQ(Warnings("ENDPOINT", ClientVariables()).size(), 1U);

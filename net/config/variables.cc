@@ -3,7 +3,9 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cstdio>
+#include <functional>
 #include <optional>
 #include <string_view>
 
@@ -57,8 +59,9 @@ std::vector<std::string> WarningsOfVariables(
   std::vector<std::string> warnings;
   for (const auto& [name, value] : environment) {
     if (std::ranges::count(read, name) > 0 || IsOfKubernetes(name)) continue;
-    const std::optional<std::string> meant = registry::Closest(
-        absl::AsciiStrToUpper(name.substr(kPrefix.size())), endings);
+    std::string ending = absl::AsciiStrToUpper(name.substr(kPrefix.size()));
+    if (ending == "MTLS") ending = "MUTUAL_TLS";  // although TLS is closer
+    const std::optional<std::string> meant = registry::Closest(ending, endings);
     if (!meant.has_value()) continue;
     warnings.push_back(absl::StrCat(
         "the environment variable \"", absl::CEscape(name),
@@ -69,9 +72,14 @@ std::vector<std::string> WarningsOfVariables(
 }
 
 void WarnOfVariables(const char* prefix, const std::vector<std::string>& read) {
+  std::string lines;
   for (const std::string& text : WarningsOfVariables(ReadEnvironment(), read)) {
-    std::fprintf(stderr, "%s%s\n", prefix, text.c_str());
+    absl::StrAppend(&lines, prefix, text, "\n");
   }
+  // A mutex could stay locked in a forked child.
+  static std::atomic<size_t> printed = 0;
+  const size_t hash = std::hash<std::string>()(lines);
+  if (printed.exchange(hash) != hash) std::fputs(lines.c_str(), stderr);
 }
 
 }  // namespace raregistry::net

@@ -21,7 +21,8 @@ std::vector<std::string> ClientVariables();
 // A warning never contains a value, which may be a secret.
 std::vector<std::string> WarningsOfVariables(
     const Environment& environment, const std::vector<std::string>& read);
-// Prints the warnings for this process to standard error, each after `prefix`.
+// Prints the warnings for this process to standard error, each after `prefix`,
+// unless the previous call has printed the same warnings.
 void WarnOfVariables(const char* prefix, const std::vector<std::string>& read);
 
 }  // namespace raregistry::net

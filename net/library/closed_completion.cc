@@ -1,5 +1,10 @@
 #include "net/library/closed_completion.h"
 
+#include <pthread.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
 #include <iostream>
 #include <string>
 
@@ -16,6 +21,35 @@ thread_local RestartCount* thread_restarts = nullptr;
 // The completions on this thread's stack. Unlike RestartCount::depth, this
 // omits those that have posted the running code to an executor.
 thread_local int thread_completions = 0;
+
+struct StackBounds {
+  uintptr_t lowest = 0;
+  size_t size = 0;  // 0 if unknown
+};
+
+StackBounds BoundsOfOwnStack() {
+  pthread_attr_t attributes;
+  if (pthread_getattr_np(pthread_self(), &attributes) != 0) return {};
+  void* lowest = nullptr;
+  size_t size = 0;
+  pthread_attr_getstack(&attributes, &lowest, &size);
+  pthread_attr_destroy(&attributes);
+  return {reinterpret_cast<uintptr_t>(lowest), size};
+}
+
+// Whether the stack may have no room for another of the nested completions.
+bool StackEnds(int enclosing) {
+  constexpr int kMostOnUnknownStack = 500;  // such as that of a fiber
+  constexpr int kMostOnUnlimitedStack = 100'000;
+  constexpr size_t kReserveMin = 32 << 10;
+  if (enclosing < RestartCount::kRestartsMax) return false;
+  thread_local const StackBounds kStack = BoundsOfOwnStack();
+  const uintptr_t left =
+      reinterpret_cast<uintptr_t>(__builtin_frame_address(0)) - kStack.lowest;
+  if (left >= kStack.size) return enclosing >= kMostOnUnknownStack;
+  return left < std::max(kReserveMin, kStack.size / 32) ||
+         enclosing >= kMostOnUnlimitedStack;
+}
 
 }  // namespace
 
@@ -36,8 +70,8 @@ const Answer* ClosedCompletion::Begin(const char* what, const NameText& about,
                                       const Answer& result,
                                       std::atomic<bool>* reported) {
   using Verdict = RestartCount::Verdict;
-  const Verdict verdict =
-      count_->Begin(what + about.registry + '/' + about.key, enclosing_);
+  const Verdict verdict = count_->Begin(what + about.registry + '/' + about.key,
+                                        enclosing_, StackEnds(enclosing_));
   if (verdict == Verdict::kDrop) {
     // Options::report must not run after ~Client.
     if (reported->exchange(true)) return nullptr;

@@ -1,4 +1,5 @@
 // How callbacks and handles end, and what the program is told about it.
+#include <pthread.h>
 #include <raregistry/actors.h>
 
 #include <chrono>
@@ -21,6 +22,14 @@
 #include "net/library/wait_graph.h"
 
 namespace raregistry {
+
+struct NeverEncoded {};
+template <>
+struct Codec<NeverEncoded> {
+  static bool Encode(const NeverEncoded&, std::string*) { return false; }
+  static bool Decode(std::string_view, NeverEncoded*) { return false; }
+};
+
 namespace {
 
 class LifetimesTest : public testing::Test {
@@ -45,19 +54,47 @@ TEST(RestartCountTest, CountsNestingAndRepetitionButNoFanOut) {
   using enum internal::RestartCount::Verdict;
   for (int i = 0; i < 600; ++i) {
     const auto limited = i < 100 ? kPass : kRefuse;
-    EXPECT_EQ(nested.Begin(std::to_string(i), i), i < 500 ? limited : kDrop);
-    EXPECT_EQ(repeated.Begin("same", 1), limited);
+    EXPECT_EQ(nested.Begin(std::to_string(i), i, i == 500),
+              i < 500 ? limited : kDrop);
+    EXPECT_EQ(repeated.Begin("same", 1, false), limited);
     repeated.set_depth(1);
-    EXPECT_EQ(fan_out.Begin(std::to_string(i), 1), kPass);
+    EXPECT_EQ(fan_out.Begin(std::to_string(i), 1, false), kPass);
     fan_out.set_depth(1);
   }
   nested.set_depth(1);
-  EXPECT_EQ(nested.Begin("unrelated", 1), kPass);
+  for (int i = 0; i < 200; ++i) {
+    EXPECT_NE(nested.Begin("unrelated", 1, false), kDrop);
+  }
 }
 
 size_t CountIn(const std::string& text, const std::string& part) {
   const size_t at = text.find(part);
   return at == text.npos ? 0 : 1 + CountIn(text.substr(at + 1), part);
+}
+
+// The default stack would make the retries slow, and is too deep for TSan.
+void RunOnStackOf(size_t bytes, std::function<void()> work) {
+  pthread_attr_t attributes;
+  pthread_attr_init(&attributes);
+  pthread_attr_setstacksize(&attributes, bytes);
+  const auto run = [](void* erased) -> void* {
+    (*static_cast<std::function<void()>*>(erased))();
+    return nullptr;
+  };
+  pthread_t thread;
+  ASSERT_EQ(pthread_create(&thread, &attributes, run, &work), 0);
+  pthread_join(thread, nullptr);
+  pthread_attr_destroy(&attributes);
+}
+
+TEST_F(LifetimesTest, AChainOfCallbacksThatFitsTheStackReachesItsEnd) {
+  client_.reset();
+  int left = 2'000;
+  std::function<void(Error)> next = [&](const Error&) {
+    if (--left > 0) actors_.SendThen(std::to_string(left), "add", "", next);
+  };
+  RunOnStackOf(64 << 20, [&] { next({}); });
+  EXPECT_EQ(left, 0);
 }
 
 TEST_F(LifetimesTest, ACallbackThatIgnoresEveryCodeIsDroppedAndReportedOnce) {
@@ -71,6 +108,7 @@ TEST_F(LifetimesTest, ACallbackThatIgnoresEveryCodeIsDroppedAndReportedOnce) {
   const std::tuple taken(std::move(moved), std::move(moved_actors));
   client_.reset();
 
+  const Method<NeverEncoded, std::string> typed{"get"};
   std::function<void()> retry;
   const auto owned = std::make_shared<int>();
   const auto then = [&retry, owned](const auto&) { retry(); };
@@ -79,6 +117,8 @@ TEST_F(LifetimesTest, ACallbackThatIgnoresEveryCodeIsDroppedAndReportedOnce) {
       [&] { actors_.CallThen("k", "get", "", then); },
       [&] { actors_.SendThen("k", "add", "", then); },
       [&] { static_cast<void>(actors_.Watch("k", "get", "", then)); },
+      [&] { actors_.CallThen("k", typed, {}, then); },
+      [&] { actors_.SendThen("k", typed, {}, then); },
       [&] { names_.CallThen("k", "", then); },
       [&] { names_.CallThenWithin(std::chrono::seconds(1), "k", "", then); },
       [&] { names_.LookupThen("k", then); },
@@ -102,15 +142,16 @@ TEST_F(LifetimesTest, ACallbackThatIgnoresEveryCodeIsDroppedAndReportedOnce) {
         ++calls;
         for (int i = 0; i < retries; ++i) start();
       };
-      start();
-      EXPECT_EQ(calls, 500) << &start - starts.data();
+      RunOnStackOf(2 << 20, start);
+      EXPECT_GT(calls, 100) << &start - starts.data();
       EXPECT_EQ(owned.use_count(), 2) << &start - starts.data();
     }
   }
   const std::string reports = testing::internal::GetCapturedStderr();
   EXPECT_EQ(CountIn(reports, "Dropped the CallThen callback"), 1U) << reports;
   // The objects without a client share one report for the whole process.
-  EXPECT_LE(CountIn(reports, "Dropped"), 2U) << reports;
+  EXPECT_EQ(CountIn(reports, "Dropped a callback"), 1U) << reports;
+  EXPECT_EQ(CountIn(reports, "Dropped"), 2U) << reports;
 }
 
 TEST_F(LifetimesTest, AMonitorWithAHandleReportsTheEndInBothKinds) {
@@ -221,7 +262,7 @@ TEST(VariablesTest, AClientAndAMemberWarnOfTheirMisspelledVariables) {
   setenv("RAREGISTRY_MUTAL_TLS", "private", 1);
   setenv("RAREGISTRY_CLEINT_TLS", "private", 1);
   testing::internal::CaptureStderr();
-  { const Client client(InMemory()); }
+  for (int i = 0; i < 2; ++i) const Client client(InMemory());
   const std::string of_client = testing::internal::GetCapturedStderr();
   testing::internal::CaptureStderr();
   { const Member member({.cluster = "memory:variables"}); }

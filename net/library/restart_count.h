@@ -22,17 +22,15 @@ class RestartCount {
   // Ends a loop that retries with a new key each time.
   static constexpr size_t kOperationsMax = 100'000;
 
-  // Protects the stack from a callback that ignores kInvalid too. The margin
-  // lets a callback finish a list of operations whose results it ignores.
-  static constexpr int kNestedMax = 500;
-
   enum class Verdict : uint8_t { kPass, kRefuse, kDrop };
 
-  // A completion begins inside `enclosing` others on the same stack.
-  Verdict Begin(const std::string& operation, int enclosing) {
+  // A completion begins inside `enclosing` others on the same stack. Only the
+  // end of the stack drops a callback, because a long chain of callbacks that
+  // ignore their results may well end by itself.
+  Verdict Begin(const std::string& operation, int enclosing, bool stack_ends) {
+    // A callback that retries twice would otherwise take exponential time.
+    dropping_ = stack_ends || (dropping_ && enclosing > 1);
     if (!ReachesLimit(operation)) return Verdict::kPass;
-    // A callback that retries twice would otherwise run 2^500 times.
-    if (enclosing >= kNestedMax) dropping_ = true;
     return dropping_ ? Verdict::kDrop : Verdict::kRefuse;
   }
   // The number of completions that have led to the running code.

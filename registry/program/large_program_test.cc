@@ -459,6 +459,16 @@ TEST_F(LargeProgramTest, ACanceledMonitorLeavesNothingInAnyPhase) {
   EXPECT_TRUE(Told<RegistrationGone>().empty());
 }
 
+TEST_F(LargeProgramTest, ViewsThatEndDuringAnOutageLeaveNothing) {
+  for (uint64_t id = 1; id <= 10; ++id) {
+    Do(WatchNames{
+        .view = ViewId(id), .registry = "u", .kind = RegistryKind::kUnique});
+    Do(EndView{ViewId(id)});
+  }
+  EXPECT_EQ(program_.entries() + program_.names().entries(), 0U);
+  EXPECT_EQ(program_.client().unfinished_calls(), 0U);
+}
+
 class ReportingHostTest : public LargeProgramTest {
  protected:
   ReportingHostTest() {

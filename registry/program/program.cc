@@ -288,7 +288,7 @@ void Program::OnQuestionAnswered(RequestCompleted&& answer,
   if (const auto kind = kinds_.find(answer.question); kind != kinds_.end()) {
     const ViewId view = kind->second;
     kinds_.erase(kind);
-    monitor_kinds_.erase(view);
+    view_kinds_.erase(view);
     ViewsEffects wanted;
     views_.OnKind(view, answer.result, &wanted);
     return OnViews(std::move(wanted), effects);
@@ -373,9 +373,9 @@ void Program::OnEvent(EndView event, ProgramEffects* effects) {
   ViewsEffects wanted;
   views_.End(event.view, &wanted);
   OnViews(std::move(wanted), effects);
-  // The request has no deadline, so monitors that are started and canceled
+  // The request has no deadline, so views that are started and ended
   // during an outage would accumulate.
-  if (const auto asked = monitor_kinds_.extract(event.view)) {
+  if (const auto asked = view_kinds_.extract(event.view)) {
     for_names_.emplace_back(WithdrawQuestion{asked.mapped()});
   }
 }
@@ -385,7 +385,7 @@ void Program::OnViews(ViewsEffects views, ProgramEffects* effects) {
     if (auto* kind = std::get_if<AskForKind>(&effect)) {
       kind->ask.question = NextQuestion();
       kinds_.emplace(kind->ask.question, kind->view);
-      if (kind->of_monitor) monitor_kinds_[kind->view] = kind->ask.question;
+      view_kinds_[kind->view] = kind->ask.question;
       for_names_.emplace_back(std::move(kind->ask));
     } else if (auto* ask = std::get_if<ViewRequest>(&effect)) {
       // A retry must be able to succeed even if the client's timeout is shorter

@@ -23,8 +23,7 @@ void Views::Begin(const WatchNames& event, ViewsEffects* effects) {
                   .key = event.range.one() ? event.range.from : "",
                   .body = std::move(read),
                   .deadline = raft::Time::Never(),
-                  .from_stop = event.from_stop},
-                 event.until_gone.has_value()});
+                  .from_stop = event.from_stop}});
 }
 
 void Views::OnKind(ViewId view, const CallResult& result,

@@ -15,7 +15,6 @@ namespace raregistry::registry {
 struct AskForKind {
   ViewId view;
   AskAboutName ask;  // without its number
-  bool of_monitor = false;
 };
 // Asks for the view's next changes or page. Pass the result to OnAnswer.
 struct ViewRequest {

@@ -247,6 +247,7 @@ void RunPrinter::Names(const std::string& pattern, const Stop& stop) const {
           json.Key("process").Unsigned(held.pid.local);
           json.Key("value").Value(ShownValue(held.value));
           json.Key("revision").Unsigned(held.revision.value());
+          json.Key("token").Unsigned(held.revision.value());
           json.EndObject();
           Print(json.Take() + "\n");
         } else {

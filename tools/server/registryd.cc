@@ -460,6 +460,7 @@ std::optional<int> ServeOnce(const CommandLine& line,
                              std::optional<SignalRelay>* relay) {
   net::RegistrydConfig config = *current;
   absl::Status status = PrepareDirectory(config);
+  if (!status.ok()) PrintWarnings();
   if (!status.ok()) return StartFailed(config, status);
   net::TakeIncarnation(&config);
   SetUpLog(config.node, config.log_level, config.log_format);
@@ -566,7 +567,7 @@ int Main(const std::vector<std::string>& args) {
   }
   const absl::Status valid = net::Validate(line->config);
   if (!valid.ok()) {
-    if (!line->check) PrintWarnings();
+    PrintWarnings();
     return Fail(kWrongUsage,
                 absl::StrCat(valid.message(), "; see registryd --help"));
   }

@@ -345,8 +345,15 @@ void Actors::CallThen(
     Timeout timeout) const {
   std::string bytes;
   if (!internal::CodecOf<Request>::Encode(request, &bytes)) {
-    if (then) then(internal::CannotEncode<Request>());
-    return;
+    if (!then) return;
+    auto refuse = [then = std::move(then)](const auto&) {
+      then(internal::CannotEncode<Request>());
+    };
+    // The library sends nothing for an empty key, but limits endless retries.
+    if (client_closed()) {
+      return CallThen("", method.name, "", std::move(refuse));
+    }
+    return refuse(bytes);
   }
   if (!then) return CallThen(key, method.name, bytes, nullptr, timeout);
   CallThen(
@@ -430,7 +437,14 @@ void Actors::SendThen(std::string_view key, Method<Request, Response> method,
   if (std::string bytes; internal::Encode<true>(request, &bytes)) {
     SendThen(key, method.name, bytes, std::move(then), delay);
   } else if (then) {
-    then(internal::CannotEncode<Request>("message"));
+    auto refuse = [then = std::move(then)](const Error&) {
+      then(internal::CannotEncode<Request>("message"));
+    };
+    // As in CallThen.
+    if (client_closed()) {
+      return SendThen("", method.name, "", std::move(refuse));
+    }
+    refuse({});
   }
 }
 

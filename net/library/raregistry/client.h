@@ -527,9 +527,9 @@ struct Options {
 // through the parent's Client fail with kUnavailable too.
 // UniqueRegistry::client_closed tells these cases from an outage. If a
 // destroyed Client's callbacks restart an asynchronous operation 100 times in a
-// row, the operation fails with kInvalid. After 500 nested restarts, the
-// library destroys the callback without calling it, and says so on standard
-// error.
+// row, the operation fails with kInvalid. A callback that ignores that too is
+// destroyed without a call when the stack is nearly full, and is reported once
+// on standard error.
 class Client {
  public:
   // Does not wait for the cluster, and cannot fail.
