@@ -3,16 +3,18 @@ an `Operation`, which the two run in their own ways."""
 
 from __future__ import annotations
 
+import contextlib
 import copy
 import dataclasses
 import math
 import os
+import threading
 import weakref
 from collections.abc import Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
 from raregistry import _arguments, _log, _operations, _records, _subscriptions
-from raregistry import _variables
+from raregistry import _exit, _variables
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import Error, Record, decode
 from raregistry._answers import to_member, to_registration
@@ -27,6 +29,7 @@ from raregistry._tasks import NEVER, Steps
 
 T = TypeVar("T")
 _SWITCHED_OFF = ("", "0", "false", "no", "off")
+_UNCHECKED_BLOCK_MAX = 5.0  # seconds
 _LEASE_MAX = 1e9  # the nodes have a much lower limit
 
 
@@ -87,7 +90,7 @@ class ClientCore:
         identity: Parameters,
         max_host_crashes: Optional[int] = None,
     ) -> None:
-        for warning in _variables.warnings(os.environ):
+        for warning in _variables.new_warnings(os.environ):
             _log.warn(warning)
         self.actor_options: Parameters = {}  # older nodes refuse unknown parameters
         if max_host_crashes is not None:
@@ -373,7 +376,7 @@ class HeldCore:
         self._released = False
         self._lost = False
         self._noticed = False  # The program has seen that the name is released.
-        self._entered_released = False
+        self._unchecked: list[threading.Event] = []  # a block that lacks the name
 
     def _is_released(self) -> bool:
         """For the calls that tell the program whether it holds the name."""
@@ -382,14 +385,29 @@ class HeldCore:
         return self._released
 
     def enter_block(self) -> None:
-        self._entered_released = self._released
+        if not self._released or self._noticed or self._unchecked:
+            return
+        left = threading.Event()
+        self._unchecked.append(left)
+
+        # A block such as `serve_forever()` may never end.
+        def check_later() -> None:
+            if not left.wait(_UNCHECKED_BLOCK_MAX):
+                self.leave_block()
+
+        with contextlib.suppress(RuntimeError):  # no thread can start
+            _exit.start_thread(check_later, "raregistry-check")
 
     def leave_block(self) -> None:
-        if self._entered_released and not self._noticed:
+        try:
+            self._unchecked.pop().set()  # Only one of two threads gets the event.
+        except IndexError:
+            return
+        if not self._noticed:
             name = "/".join(self._hold.place)
             _log.warn(
-                f"a `with` block ran without holding {name!r}, and never checked;"
-                " use locked(), which raises LockTimeout, or test the Held"
+                f"a `with` block was entered without holding {name!r}, and has not"
+                " checked; use locked(), which raises LockTimeout, or test the Held"
             )
 
     def valid(self) -> bool:

@@ -16,6 +16,7 @@ _READ = (
     "TLS",
 )
 _LENGTH_MAX = 64
+_WARNED: set[str] = set()
 
 
 def _edits(a: str, b: str) -> int:
@@ -34,15 +35,18 @@ def _is_of_kubernetes(name: str) -> bool:
     return name.endswith("_SERVICE_HOST") or "_PORT_" in name + "_"
 
 
-def warnings(environment: Mapping[str, str]) -> list[str]:
-    """Returns warnings without the variables' values, which may be secrets."""
+def new_warnings(environment: Mapping[str, str]) -> list[str]:
+    """Warns of each name once, and omits the values, which may be secrets."""
     found = []
     for name in sorted(name for name in environment if name.startswith(_PREFIX)):
         ending = name[len(_PREFIX) :]
         if ending in _READ or len(ending) > _LENGTH_MAX or _is_of_kubernetes(name):
             continue
-        edits, meant = min((_edits(ending.upper(), one), one) for one in _READ)
-        if edits <= max(1, len(ending) // 3) and environment.get(name):
+        word = "MUTUAL_TLS" if ending.upper() == "MTLS" else ending.upper()
+        edits, meant = min((_edits(word, one), one) for one in _READ)
+        near = edits <= max(1, len(word) // 3)
+        if near and environment.get(name) and name not in _WARNED:
+            _WARNED.add(name)
             found.append(
                 f"the environment variable {name!r} is not a setting and is ignored;"
                 f" did you mean {_PREFIX}{meant}?"

@@ -243,14 +243,24 @@ class ApiTest(NodeTest):
             asyncio.run(main())
             self.assertEqual(warn.call_count, 2)
 
+    def test_an_endless_block_without_its_lock_logs_one_warning(self):
+        names, texts = self.names(), queue.Queue()
+        with mock.patch.object(_log, "warn", texts.put), names.lock("k"):
+            with mock.patch.object(_core, "_UNCHECKED_BLOCK_MAX", 0):
+                with names.lock("k", timeout=0):
+                    self.assertIn("without holding", texts.get(timeout=PATIENCE))
+        self.assertTrue(texts.empty())
+
     def test_only_a_misspelled_variable_logs_a_warning(self):
         wrong = {"TSL": "TLS", "SECRETFILE": "SECRET_FILE", "http": "HTTP"}
+        wrong["MTLS"] = "MUTUAL_TLS"
         others = "ENDPOINTS CLUSTER HTTP_LISTEN HTTP_NAMES CLIENT_TLS PEER_TLS TOKEN"
         others += " NODE_PLAINTEXT HELD SEEDS PLANTED PORT HTTP_PORT SERVICE_HOST"
         others += " SECRET_FILE_PORT MACHINE PROGRAM"
         for name in (*wrong, *others.split()):
             with mock.patch.dict(os.environ, {f"RAREGISTRY_{name}": "private"}):
                 with mock.patch.object(_log, "warn") as warn:
+                    self.names()
                     self.names()
             texts = [call.args[0] for call in warn.call_args_list]
             hints = [text.partition("did you mean RAREGISTRY_")[2] for text in texts]
