@@ -411,6 +411,7 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
     out.Add("raregistry_disk_room", "gauge", 2 - static_cast<int>(status.room));
     out.Add(counters::kAnonymousRequests, status);
     out.Add(counters::kCatchUpsAbandoned, status);
+    out.Add(counters::kNameReleaseLease, status);
     out.Add(counters::kSyncsPaced, status);
     out.Add(counters::kClientsOverrun, status);
     out.Add(counters::kRequestsQueued, status);

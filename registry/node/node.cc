@@ -382,6 +382,7 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
     AddCounter(status, counter, value);
   };
   add(counters::kCatchUpsAbandoned, catch_up_log_.abandoned());
+  add(counters::kNameReleaseLease, lease_only() ? 1 : 0);
   add(counters::kWatchesRefused, counters_.watches_refused);
   add(counters::kSnapshotsAbandoned, counters_.snapshots_abandoned);
   add(counters::kPermissionsPending,

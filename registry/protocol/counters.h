@@ -112,6 +112,12 @@ inline constexpr Spec kAnonymousRequests{
     .type = "counter",
     .help =
         "The number of requests that were not authenticated as an account."};
+inline constexpr Spec kNameReleaseLease{
+    .name = "name_release_lease",
+    .omit_zero = true,
+    .metric = "raregistry_name_release_lease",
+    .type = "gauge",
+    .help = "1 if this node runs with name_release = lease."};
 inline constexpr Spec kCatchUpsAbandoned{
     .name = "catch_ups_abandoned",
     .omit_zero = true,

@@ -276,7 +276,7 @@ Scenario DrawProxies(const SeedOptions& options) {
   DrawSmallMembers(&draws, &scenario.config.bounds.node);
   const bool http = options.seed % 3 == 1;
   Expand({.http_clients = http ? 2U : 0U,
-          .embedded_members = !http && draws.Chance(500'000),
+          .embedded_members = draws.Chance(500'000),
           .actors = options.seed % 3 == 2},
          &scenario);
   if (http) scenario.workloads.back().Set("proxy", 1);

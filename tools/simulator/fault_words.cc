@@ -115,6 +115,7 @@ class FaultWords {
              int64_t lasts_us)
       : nodes_(config.nodes),
         clients_(config.clients),
+        program_links_(config.program_links),
         leader_(leader),
         lasts_us_(lasts_us) {}
 
@@ -317,12 +318,12 @@ class FaultWords {
   std::string operator()(const sim::ClientCut& f) const {
     if (Nodes(f.members).empty()) return kNoLinkCut;
     if (f.refuse) {
-      return For(Client(f.client) + " is refused by " + Nodes(f.members));
+      return For(LinkedClient(f.client) + " is refused by " + Nodes(f.members));
     }
-    return For(CutWords(Client(f.client), Nodes(f.members), f.way));
+    return For(CutWords(LinkedClient(f.client), Nodes(f.members), f.way));
   }
   std::string operator()(const sim::ProxyRestart& f) const {
-    return For("the proxy of " + Client(f.client) + " is down");
+    return For("the proxy of " + LinkedClient(f.client) + " is down");
   }
   std::string operator()(const sim::ClientClock& f) const {
     return For("the clock of " + Client(f.client) +
@@ -353,6 +354,10 @@ class FaultWords {
   std::string Client(uint32_t client) const {
     return Who(nodes_ + client % std::max(clients_, 1U));
   }
+  // See sim::MayHitPrograms.
+  std::string LinkedClient(uint32_t client) const {
+    return program_links_ ? Who(nodes_ + client) : Client(client);
+  }
   std::string Disk(const sim::Victim& victim) const {
     return "the disk of " + Who(victim);
   }
@@ -376,6 +381,7 @@ class FaultWords {
 
   uint32_t nodes_;
   uint32_t clients_;
+  bool program_links_;
   std::optional<uint32_t> leader_;
   int64_t lasts_us_;
 };

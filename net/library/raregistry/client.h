@@ -110,10 +110,10 @@ class [[nodiscard]] Held {
   // Returns whether the name is held now, judged by this machine's clock. The
   // result becomes false before the lease lets another program get the name.
   // It becomes false later than that if an operator removes the name, the whole
-  // machine is paused, or a proxy closes the connection of a name that is
-  // released without waiting for the lease (see Hold and Options::grace). A
-  // program can also be paused right after this check, so an action that must
-  // not happen twice has to be protected by the fencing token.
+  // machine is paused, or a proxy closes the connection while the nodes lack
+  // `name_release = lease` (see Hold and Options::grace). A program can also be
+  // paused right after this check, so an action that must not happen twice has
+  // to be protected by the fencing token.
   explicit operator bool() const&;
   // Deleted, because `if (!services.Hold("a"))` would release the name
   // immediately.
@@ -470,9 +470,9 @@ struct Options {
   std::function<void(const Error&)> report = {};
   // How long this program's names from Lock, Start and Standby stay registered
   // after its connection closes, as when the program is killed. If empty, they
-  // stay until the lease expires. With a shorter time, a proxy that closes the
-  // connection of a running program can cause two holders for a while, and only
-  // the fencing token tells them apart.
+  // stay until the lease expires. A proxy can close the connection of a running
+  // program, so nodes behind one need `name_release = lease`, which overrides
+  // this option.
   std::optional<std::chrono::milliseconds> grace = {};
   // The address at which this program accepts calls to its servers, as in
   // "10.0.0.5:4000". Other programs must be able to reach the address, and each
