@@ -11,7 +11,7 @@ inline constexpr char kClusterIdHeader[] = "Raregistry-Cluster";
 inline constexpr char kFoundingIdHeader[] = "Raregistry-Founding";
 
 struct FrontIds {
-  // A starting or empty node has no founding ID.
+  // An empty node has no founding ID.
   registry::ClusterIds node;
   // The only cluster to which the front's clients connect. It includes the IDs
   // of `node`, and the first member that responds supplies the others.

@@ -83,7 +83,7 @@ HttpResponse UnconfirmedClusterRefusal(const HttpTarget& target) {
   // After this prefix, clients repeat even a call on another node.
   std::string detail(IsCall(target) ? registry::kNotRelayed : "");
   detail +=
-      "this node is starting or empty, and has not reached the expected "
+      "this node is empty, and has not reached the expected "
       "cluster";
   return registry::ErrorResponse(registry::Error::kUnavailable, detail);
 }
@@ -96,7 +96,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
  public:
   explicit Impl(const HttpFrontOptions& options)
       : options_(options),
-        ids_{{options.cluster}, {options.cluster}},
+        ids_{options.ids, options.ids},
         transport_(&loop_, TcpOptionsOf(options)),
         admission_(
             &loop_, ClientOptionsOf(options, &ids_), options.access.to_members,
@@ -260,7 +260,8 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
       return connections_.Respond(id, *refusal);
     }
     if (!received.expected.Matches(ids_.node)) {
-      return connections_.Respond(id, OtherClusterRefusal());
+      // A load balancer may send the next connection to the right cluster.
+      return connections_.RespondAndClose(id, OtherClusterRefusal());
     }
     if (const auto page = ServeStatusPage(request, *target)) {
       return connections_.Respond(id, *page);
@@ -318,7 +319,8 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
         Relay(id, next.received.request, next.target, secret);
         if (next.half_closed) OnHalfClose(id);
       } else {
-        connections_.Respond(id, UnconfirmedClusterRefusal(next.target));
+        connections_.RespondAndClose(id,
+                                     UnconfirmedClusterRefusal(next.target));
       }
       transport_.Wake();
     };

@@ -13,7 +13,7 @@
 #include "absl/status/statusor.h"
 #include "net/http/duration_histogram.h"
 #include "net/http/node_health.h"
-#include "raft/base/types.h"
+#include "registry/client/cluster_ids.h"
 #include "registry/top/http_load.h"
 
 namespace raregistry::net {
@@ -44,7 +44,7 @@ struct HttpFrontOptions {
   HttpAccessPolicy access = {};
   size_t connections_max = 10'000;
   size_t descriptor_max = SIZE_MAX;  // see TcpOptions
-  raft::ClusterId cluster = {};      // 0: unknown until the first Tell
+  registry::ClusterIds ids = {};     // as far as known before the first Tell
   bool lease_only = false;           // see RequestDispatcher
 };
 

@@ -98,7 +98,7 @@ class ExpectedClusterTest : public testing::Test {
                                      .data_dir = "/",
                                      .endpoints = {"127.0.0.1:1"},
                                      .syncs = &syncs_,
-                                     .cluster = raft::ClusterId(0xc1)});
+                                     .ids = {raft::ClusterId(0xc1)}});
     ASSERT_TRUE(started.ok());
     front_ = *std::move(started);
   }
@@ -135,7 +135,7 @@ TEST_F(ExpectedClusterTest, OnlyMatchingIdsAreServed) {
   EXPECT_THAT(Get("Raregistry-Cluster: c2\r\n", "/livez"), HasSubstr("200 OK"));
 }
 
-TEST_F(ExpectedClusterTest, AStartingOrEmptyNodeMatchesAnyFoundingId) {
+TEST_F(ExpectedClusterTest, AnEmptyNodeMatchesAnyFoundingId) {
   EXPECT_THAT(Get("Raregistry-Cluster: c2\r\n"), HasSubstr("412 Pre"));
   EXPECT_THAT(Get("Raregistry-Founding: f1\r\n", "/v1/openapi.json"),
               HasSubstr("200 OK"));

@@ -36,6 +36,8 @@
 #include "net/server/trace_file.h"
 #include "net/tls/secrets.h"
 #include "raft/base/check.h"
+#include "raft/founding/enrollment.h"
+#include "raft/storage/format/disk_record.h"
 #include "registry/protocol/members.h"
 
 namespace raregistry::net {
@@ -194,7 +196,13 @@ absl::Status Server::Impl::OpenFront() {
                         .data_dir = options.replica.data_dir,
                         .hosts = HttpHosts(options),
                         .syncs = &syncs};
-  http.cluster = options.replica.cluster;
+  // The front relays to other members while the node reads its log.
+  http.ids.cluster = options.replica.cluster;
+  PosixVfs files;
+  const auto record = raft::storage::ReadDiskRecord(&files, http.data_dir);
+  if (record.ok() && !raft::IsUnenrolled(options.self)) {
+    http.ids.founding = record->cluster;
+  }
   http.access = gates->http_door();
   http.connections_max = limit.http;
   http.descriptor_max = limit.http_descriptor_max;

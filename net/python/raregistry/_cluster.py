@@ -9,10 +9,16 @@ cluster has not responded at any address for a whole lease.
 
 from __future__ import annotations
 
+import collections
 from typing import Callable, Optional
 
 from raregistry._requests import ClusterIds, Exchange, Request, Response
 from raregistry._tasks import NEVER, Scheduler
+
+_SILENCE_WITHOUT_LEASE = 10.0  # replaces the lease, as in the C++ client
+# A single address may be a load balancer with one wrong node. Each of these refusals
+# comes over a new connection.
+_REFUSALS_OF_ONE_ADDRESS = 16
 
 
 class OwnCluster:
@@ -21,16 +27,18 @@ class OwnCluster:
     ) -> None:
         self.ids = ClusterIds()
         self.on_replaced: Callable[[], None] = lambda: None
+        self.has_lease: Callable[[], bool] = lambda: False
         self._clock = clock
         self._addresses = addresses
         self._lease = lease
         self._idle_after = lease + timeout
         self._former: list[ClusterIds] = []  # by generation
         self._lost_sessions: dict[str, int] = {}  # their generations, by name
-        # The present silence of the cluster.
+        self._first_miss = NEVER  # since the cluster's latest response
+        self._last_miss = -NEVER
+        # The addresses that have failed recently, and those with another founding ID.
         self._missed: set[int] = set()
-        self._recreated: set[int] = set()
-        self._first_miss = self._last_miss = -NEVER
+        self._recreated: collections.Counter[int] = collections.Counter()
 
     @property
     def generation(self) -> int:
@@ -53,11 +61,11 @@ class OwnCluster:
     def on_miss(self, node: int) -> None:
         """An attempt at `node` has failed, or is overdue."""
         now = self._clock.now
-        # An idle client sends nothing, so it learns nothing from silence.
+        # An address may have recovered while the client was idle.
         if now > self._last_miss + self._idle_after:
-            self._end_silence()
-        if not self._missed:
-            self._first_miss = now
+            self._missed.clear()
+            self._recreated.clear()
+        self._first_miss = min(self._first_miss, now)
         self._last_miss = now
         self._missed.add(node)
 
@@ -76,9 +84,9 @@ class OwnCluster:
         if stated.cluster != own.cluster or exchange.expected != own:
             return False
         self.on_miss(exchange.node)
-        self._recreated.add(exchange.node)
-        silent = self._clock.now >= self._first_miss + self._lease
-        if len(self._missed if silent else self._recreated) < self._addresses:
+        self._recreated[exchange.node] += 1
+        if not self._is_replaced():
+            exchange.inconclusive = self._addresses == 1
             return False
         self._former.append(own)
         self.ids = stated
@@ -86,6 +94,17 @@ class OwnCluster:
         self.on_replaced()
         return True
 
+    def _is_replaced(self) -> bool:
+        patience = self._lease
+        if not self.has_lease():
+            patience = min(patience, _SILENCE_WITHOUT_LEASE)
+        if self._clock.now >= self._first_miss + patience:
+            return len(self._missed) == self._addresses
+        if self._addresses == 1:
+            return self._recreated[0] >= _REFUSALS_OF_ONE_ADDRESS
+        return len(self._recreated) == self._addresses
+
     def _end_silence(self) -> None:
+        self._first_miss = NEVER
         self._missed.clear()
         self._recreated.clear()

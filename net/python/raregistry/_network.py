@@ -253,7 +253,7 @@ class Network:
                 exchange.on_response(response)
         if exchange.open:
             raise ProtocolError("the node closed the stream")
-        return reader.reusable and not data
+        return reader.reusable and not data and not exchange.misdirected
 
     def _connect(self, connection: _Connection) -> _Io[socket.socket]:
         endpoint = self._endpoints[connection.node]

@@ -397,6 +397,8 @@ class _Retries:
         self._doubtful |= isinstance(error, OutcomeUnknown)
         if self._is_final(exchange.request, error):
             raise unknown_outcome(error) if self._doubtful else error
+        if exchange.inconclusive:  # The next attempt follows without a pause.
+            return
         self._failures += 1
         rounds, rest = divmod(self._failures, len(self._nodes.addresses))
         if rest == 0:

@@ -69,6 +69,7 @@ class Exchange:
         self.started = now
         self.signal = signal
         self.expected = ClusterIds()  # a node of another cluster refuses the request
+        self.inconclusive = False  # only more attempts can show whose address this is
         self.sent = False
         self.result: Union[None, Response, Error] = None
         self.open = True  # false once the network has finished with it
@@ -210,7 +211,9 @@ def classify(exchange: Exchange, address: str) -> Union[Reply, Error]:
 def other_cluster(exchange: Exchange, response: Response, address: str) -> Error:
     """Like `classify`, for a response from a cluster that the request was not for."""
     request = exchange.request
-    harmless = exchange.misdirected and not _may_be_repeated(request, response)
+    # A gateway may have dropped the expected IDs from the request.
+    refused = exchange.misdirected and response.status in (412, 503)
+    harmless = refused and not _may_be_repeated(request, response)
     failure = OutcomeUnknown if request.writes and not harmless else Unavailable
     return failure(f"{address} belongs to another cluster: check the endpoints")
 

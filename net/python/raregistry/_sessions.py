@@ -15,6 +15,7 @@ import collections
 import copy
 import enum
 import itertools
+import zlib
 from typing import Callable, Optional
 
 from raregistry._answers import Error, NoSpace, OutcomeUnknown, Unavailable
@@ -29,7 +30,8 @@ _STREAMS_MAX = 256  # further sessions of holds rely on their lease alone
 _UNANSWERED_KEPT = 8  # stream attempts, when a later one is confirmed
 _UNCONFIRMED_MAX = 64  # stream attempts; the client then gives the session up
 RETRY_PAUSE = 0.2
-_EARLY_RENEWAL_PAUSE = 1.0  # a proxy may close the connection after every response
+_EARLY_RENEWAL_PAUSE = 1.0  # after the previous renewal; see `_await_renewal`
+_EARLY_RENEWAL_SPREAD = 0.25  # the clients of a stopped node must not all dial at once
 
 
 class Purpose(enum.Enum):
@@ -51,6 +53,7 @@ class Session:
         self.used = False  # since the last renewal
         # It stays open while unused, because only its own messages keep their order.
         self.orders_messages = False
+        self.early_pause = _EARLY_RENEWAL_PAUSE
         self.lease_end = -NEVER
         self.lapses = 0  # how often a renewal came after `lease_end`
         # Renewals report the processes that have lost a name, up to a revision.
@@ -140,6 +143,9 @@ class Sessions:
         self.keep_unused = False
         for session in tuple(self.live):
             self.retire(session)
+
+    def any_open(self) -> bool:
+        return any(one.number and not one.ended for one in self.live)
 
     def lose_all(self) -> None:
         """The cluster was replaced. A session that is still opening opens there."""
@@ -281,12 +287,22 @@ class Sessions:
 
     def _await_renewal(self, session: Session, due: float) -> Steps[None]:
         """A closed connection may mean that the cluster is being recreated. A session
-        without a stream must learn that before the new cluster gives out its names."""
-        earliest = due - self.lease / 3 + _EARLY_RENEWAL_PAUSE
+        without a stream must learn that before the new cluster gives out its names.
+
+        A proxy or a full node may keep closing connections, so the pause doubles until
+        a whole interval passes without that.
+        """
+        earliest = due - self.lease / 3 + session.early_pause
+        disturbed = False
         while self._clock.now < due:
             yield Wait(due, self.disconnected)
-            if session.users and not session.tied:
-                due = min(due, earliest)
+            if self._clock.now < due and session.users and not session.tied:
+                disturbed = True
+                spread = zlib.crc32(session.name.encode()) / 2**32
+                soon = self._clock.now + spread * _EARLY_RENEWAL_SPREAD
+                due = min(due, max(soon, earliest))
+        doubled = min(2 * session.early_pause, self.lease)
+        session.early_pause = doubled if disturbed else _EARLY_RENEWAL_PAUSE
 
     def _renewal_patience(self, session: Session) -> float:
         """Attempts get more frequent as the lease runs out, because a load balancer

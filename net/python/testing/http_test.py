@@ -6,6 +6,7 @@ from raregistry import Denied, OutcomeUnknown, Unavailable
 from raregistry._endpoints import Credentials, Endpoint, parse_endpoints
 from raregistry._http import ProtocolError, ResponseReader, encode_request
 from raregistry._requests import ClusterIds, Exchange, Request, Response, classify
+from raregistry._requests import other_cluster
 from raregistry._subscriptions import EventReader
 from raregistry._tasks import Signal
 
@@ -90,6 +91,13 @@ class OutcomeTest(unittest.TestCase):
         exchange = Exchange(0, request, 0, Signal())
         exchange.sent, exchange.result = sent, result
         return type(classify(exchange, "node"))
+
+    def test_only_a_refusal_by_another_cluster_had_no_effect(self):
+        for status, error in ((412, Unavailable), (200, OutcomeUnknown)):
+            exchange = Exchange(0, Request("POST", "/"), 0, Signal())
+            exchange.expected = ClusterIds(1, 1)
+            exchange.on_response(Response(status, b"{}", ids=ClusterIds(2, 2)))
+            self.assertIs(type(other_cluster(exchange, exchange.result, "a")), error)
 
     def test_only_a_sent_write_is_unknown(self):
         for result in (

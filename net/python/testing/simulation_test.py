@@ -10,7 +10,7 @@ from raregistry import _holds, _nodes, _operations, _sessions
 from raregistry._cluster import OwnCluster
 from raregistry._holds import Hold, Holds
 from raregistry._machine import Call
-from raregistry._requests import ClusterIds, value_request
+from raregistry._requests import ClusterIds, lookup_request, value_request
 from raregistry._sessions import Session, Sessions
 from simulation import PROFILES, Profile, Simulation, Violation, sweep
 from world import LEASE, TIMEOUT, Client, World
@@ -51,6 +51,13 @@ class ScheduleTest(unittest.TestCase):
         call = Call(lambda machine: machine.holds.acquire(hold), lambda *_: None)
         client.do(lambda: client.machine.start(call))
         return hold
+
+    def look_up(self, client):
+        """Returns a list that gets the error of the lookup, or None."""
+        errors, request = [], lookup_request({"registry": "r", "key": "a"})
+        call = Call(lambda m: m.nodes.send(request), lambda _, e: errors.append(e))
+        client.do(lambda: client.machine.start(call))
+        return errors
 
     # The periodic lookups are as rare as with 10,000 names.
     @mock.patch.object(_holds, "_CHECKS_PER_RENEWAL", 0.01)
@@ -177,15 +184,62 @@ class ScheduleTest(unittest.TestCase):
         client = Client(world, "client")
         lock = self.start(client, "a", 0)
         world.run(0.1)
-        before = world.requests
-        for _ in range(100):  # A proxy that keeps closing connections costs little.
-            client.do(client.machine.sessions.disconnected.notify)
-            world.run(0.1)
-        self.assertLess(world.requests - before, 20)
-        self.assertTrue(lock.valid(world.now))
         world.recreate([client])
         world.run(1.2)
         self.assertFalse(lock.valid(world.now))
+
+    def test_connections_that_keep_closing_cause_few_renewals(self):
+        counts = []
+        for closing in (False, True):
+            world = World(0, 4)
+            client = Client(world, "client")
+            lock = self.start(client, "a", 0)
+            for _ in range(300):
+                world.run(0.1)
+                if closing:
+                    client.do(client.machine.sessions.disconnected.notify)
+            self.assertTrue(lock.valid(world.now))
+            counts.append(world.requests)
+        self.assertLessEqual(counts[1], counts[0] + 2)
+
+    def test_a_balancer_with_one_wrong_node_moves_nobody(self):
+        for ids in (ClusterIds(2, 2), ClusterIds(1, 2)):
+            world = World(0, 4)
+            client = Client(world, "client", nodes=1)
+            lock = self.start(client, "a", 0)
+            world.run(1)
+            world.balanced, world.foreign[1] = True, ClusterModel(4, ids)
+            world.run(20 * LEASE)
+            self.assertTrue(lock.valid(world.now))
+            world.foreign.clear()
+            world.recreate([client])
+            world.run(1.5)
+            self.assertFalse(lock.valid(world.now))
+
+    def test_a_short_silence_does_not_move_an_idle_client(self):
+        world = World(0, 4)
+        world.foreign[1] = ClusterModel(4, ClusterIds(1, 2))
+        client = Client(world, "client")
+        self.look_up(client)
+        world.run(5 * LEASE)
+        world.frozen_until[0] = world.frozen_until[2] = world.now + LEASE
+        lock = self.start(client, "a", math.inf)
+        world.run(3 * LEASE)
+        self.assertTrue(lock.valid(world.now) and world.cluster.names)
+        self.assertEqual(client.machine.nodes.cluster.ids, world.cluster.ids)
+
+    def test_a_rare_caller_moves_although_an_address_stays_dead(self):
+        world = World(0, 4)
+        client = Client(world, "client")
+        self.look_up(client)
+        world.run(1)
+        world.frozen_until[2] = math.inf
+        world.recreate([client])
+        for _ in range(2):
+            world.run(5 * LEASE)
+            errors = self.look_up(client)
+        world.run(TIMEOUT)
+        self.assertEqual(errors, [None])
 
     def test_a_client_moves_to_a_recreated_cluster(self):
         """It moves at once only if the new cluster responds at every address."""

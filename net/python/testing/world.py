@@ -34,8 +34,8 @@ class Link:
 
 
 class Client:
-    def __init__(self, world: World, name: str) -> None:
-        addresses = [f"node{node}" for node in range(NODES)]
+    def __init__(self, world: World, name: str, nodes: int = NODES) -> None:
+        addresses = [f"node{node}" for node in range(nodes)]
         identity: Parameters = {"machine": "simulated", "program": name}
         self.machine = Machine(addresses, LEASE, TIMEOUT, name, identity)
         self.links: dict[Exchange, Link] = {}
@@ -70,6 +70,7 @@ class World:
         self.random = random.Random(seed)
         self.cluster = ClusterModel(version, ClusterIds(1, 1))
         self.foreign: dict[int, ClusterModel] = {}  # by the address that leads there
+        self.balanced = False  # each connection reaches a random node
         self.states_ids = version >= 4  # otherwise the nodes ignore the headers too
         self.now = 0.0
         self.fault_rate = 0.0
@@ -165,7 +166,8 @@ class World:
     def _arrive(self, link: Link) -> None:
         if self._postponed(link, lambda: self._arrive(link)):
             return
-        cluster = link.cluster = self.foreign.get(link.exchange.node, self.cluster)
+        node = self.random.randrange(NODES) if self.balanced else link.exchange.node
+        cluster = link.cluster = self.foreign.get(node, self.cluster)
         if link.exchange.request is not PROBE and self._mismatch(link):
             self._respond(link, problem(412, "invalid"))
         elif self.now < self.outage_until or self._fault():

@@ -60,10 +60,18 @@ class ClustersTest(unittest.TestCase):
         own.reserve("2", "3")
         own.clients["2"] = self.cluster("foreign", token="other").clients["1"]
         own.clients["3"] = self.cluster("same token").clients["1"]
+        founding = self.lookup(own.http["1"], {})[1]
         own.end("1")
         own.configure("1", cluster=own.entries("123"), joiners="2,3")
-        own.start("1")
-        until(lambda: own.ask("GET", "status")[0] == 200)
+        own.launch("1")
+        # The node knows its IDs while it is still reading its log.
+        link = http.client.HTTPConnection("localhost", own.http["1"], TIMEOUT)
+        self.addCleanup(link.close)
+        while link.sock is None and own.nodes["1"].process.poll() is None:
+            with contextlib.suppress(ConnectionRefusedError):
+                link.connect()
+        link.request("GET", "/livez")
+        self.assertEqual(link.getresponse().headers[FOUNDING], founding)
         # Each secret gets its own client, which begins at a random address.
         for number in range(12):
             headers = {"Authorization": f"Bearer rr_{number:048}"}
