@@ -58,6 +58,7 @@ registry::ClientOptions ClientOptionsOf(const HttpFrontOptions& options,
   client.bound_to = &ids->relayed;
   client.open_session = false;
   client.read_identities = true;
+  client.appends_shortage = true;
   client.is_operator = true;  // The HTTP port has a limit of its own.
   client.name = registry::kHttpFrontEndName;
   // These limits apply to all connections together.

@@ -242,6 +242,7 @@ class Core {
   OpenRequests open_requests_{100'000, 256 << 20};
   std::atomic<bool> reported_dropped_call_ = false;
   std::atomic<bool> reported_retries_ = false;
+  std::atomic<bool> reported_denied_send_ = false;
   const std::shared_ptr<ServerThreads> server_threads_ =
       std::make_shared<ServerThreads>(&threads_, settings_.max_server_threads);
   std::mutex mutex_;

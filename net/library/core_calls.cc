@@ -306,8 +306,12 @@ Answer Core::SendAll(const NameText& name, std::string_view text) {
   const auto fan = std::make_shared<FanOut>(holders.size(), text.size());
   std::optional<LibraryWait> waiting;
   if (fan->MustWait() && waiting.emplace().refused()) return TooManyWaits();
+  if (call_denied && !reported_denied_send_.exchange(true)) {
+    Answer notice = OfCall(name, NoServer(call_denied));
+    notice.code = Code::kWaiting;  // Other codes may end the program.
+    Report(notice);
+  }
   // Holders come and go, so only this client's own limits are reported.
-  if (call_denied) Report(OfCall(name, NoServer(call_denied)));
   const auto told = [this, fan, name](const MessageDone& done) {
     if (done.error == registry::Error::kUnavailable &&
         done.text == registry::kOverloaded && fan->ShouldReport()) {

@@ -213,11 +213,13 @@ TEST_F(QueriesTest, ACallNamesTheCallPermission) {
   options.report = [&](const Error& error) { reported.set_value(error); };
   Client caller(options);
   const auto workers = caller.Duplicate("workers");
-  EXPECT_EQ(*workers.SendAll("w", ""), 0u);
-  for (const Error& error : {reported.get_future().get(),
-                             workers.CallAll("w", "")->at(0).reply.error()}) {
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(*workers.SendAll("w", ""), 0u);
+  const Error notice = reported.get_future().get();
+  const Error called = workers.CallAll("w", "")->at(0).reply.error();
+  EXPECT_EQ(notice.code, Code::kWaiting);
+  EXPECT_EQ(called.code, Code::kNotFound);
+  for (const Error& error : {notice, called}) {
     EXPECT_TRUE(error.permission_denied) << error;
-    EXPECT_EQ(error.code, Code::kNotFound);
     EXPECT_THAT(error.message, HasSubstr("needs call:workers:w"));
   }
   EXPECT_THAT(caller.Unique("names").Call("a", "").error().message,

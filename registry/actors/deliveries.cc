@@ -5,6 +5,8 @@
 #include <utility>
 #include <variant>
 
+#include "registry/protocol/shortage.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -17,6 +19,7 @@ constexpr raft::Duration kDeliverySweep = raft::Millis(100);
 
 // Does not end within a UTF-8 character.
 std::string StoredError(std::string_view text) {
+  TakeShortage(&text);
   size_t size = std::min(text.size(), kMessageErrorBytesMax);
   while (size > 0 && size < text.size() && (text[size] & 0xc0) == 0x80) --size;
   return std::string(text.substr(0, size));

@@ -102,6 +102,8 @@ void Calls::OnEvent(StartMessage&& event, CallsEffects* effects) {
   const RouteId id = RouteOf(event);
   Route& route = routes_.at(id);
   route.used = now_;
+  // What held up earlier messages may be long over.
+  if (route.waiting.empty() && !route.asking) route.trouble.clear();
   if (event.from != Pid() && route.at.has_value() &&
       route.at->process == event.from) {
     return refuse(Error::kInvalid, "itself");

@@ -5,6 +5,7 @@
 #include "google/protobuf/arena.h"
 #include "raft/base/digest.h"
 #include "raregistry/registry/calls/calls.pb.h"
+#include "registry/protocol/shortage.h"
 
 namespace raregistry::registry {
 namespace {
@@ -83,6 +84,11 @@ std::string EncodeCallResponse(CallResponse response) {
   auto& out = arena.New<wire::CallResponse>();
   out.set_id(response.id);
   out.set_outcome(static_cast<uint32_t>(response.outcome));
+  if (response.outcome == CallOutcome::kFull) {
+    std::string_view text = response.text;
+    out.set_short_of(static_cast<uint32_t>(TakeShortage(&text)));
+    response.text.resize(text.size());
+  }
   out.set_text(std::move(response.text));
   return out.SerializeAsString();
 }
@@ -141,6 +147,10 @@ bool DecodeCallResponse(std::string_view bytes, CallResponse* response) {
   response->id = in.id();
   response->outcome = static_cast<CallOutcome>(in.outcome());
   response->text = std::move(*in.mutable_text());
+  if (response->outcome == CallOutcome::kFull &&
+      in.short_of() <= static_cast<uint32_t>(Shortage::kMemory)) {
+    AppendShortage(static_cast<Shortage>(in.short_of()), &response->text);
+  }
   return true;
 }
 

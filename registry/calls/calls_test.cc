@@ -268,6 +268,23 @@ TEST(CallsTest, ADeadHolderIsTheCauseOnlyWhileItHoldsTheName) {
   EXPECT_EQ(hand.told[3].text, "");
 }
 
+TEST(CallsTest, ADeadHolderIsNotBlamedForALaterOutage) {
+  Hand hand;
+  hand.Start(1, 100);
+  hand.Found(7, kHere);
+  hand.Step(HostOpened{kHere});
+  hand.Answer(1, CallOutcome::kNoProcess);
+  hand.Found(7, kHere);
+  hand.SleepUntil(100);
+  hand.Found(7, kHere);
+  hand.Step(HolderFollowed{hand.follows.at(0).route, /*changed=*/true});
+  hand.Start(2, 200);
+  hand.SleepUntil(200);
+  ASSERT_EQ(hand.told.size(), 2u);
+  EXPECT_EQ(hand.told[0].text, kServerGone);
+  EXPECT_EQ(hand.told[1].text, "");
+}
+
 TEST(CallsTest, WithoutAHolderACallEnds) {
   Hand hand;
   hand.Start(1);
@@ -383,6 +400,16 @@ TEST(CallsCodecTest, EverythingComesBack) {
   CallResponse response_back;
   ASSERT_TRUE(DecodeCallResponse(EncodeCallResponse(response), &response_back));
   EXPECT_EQ(response_back, response);
+}
+
+TEST(CallsCodecTest, AShortageIsNotSentInTheText) {
+  CallResponse response{.id = 1, .outcome = CallOutcome::kFull, .text = "no"};
+  AppendShortage(Shortage::kMemory, &response.text);
+  const std::string bytes = EncodeCallResponse(response);
+  EXPECT_EQ(bytes.find("memory"), std::string::npos);
+  CallResponse back;
+  ASSERT_TRUE(DecodeCallResponse(bytes, &back));
+  EXPECT_EQ(back, response);
 }
 
 TEST(CallsCodecTest, UnknownCallersAreRefused) {

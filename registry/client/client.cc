@@ -153,7 +153,9 @@ void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
     if (check_.Owns(event.link)) OnLeaderNamed(event, effects);
     return;
   }
-  if (auto* failure = std::get_if<Failure>(&event.response.body)) {
+  if (auto* failure = std::get_if<Failure>(&event.response.body);
+      failure != nullptr &&
+      (options_.is_program || options_.appends_shortage)) {
     AppendShortage(failure->short_of, &failure->detail);
   }
   const bool download = std::exchange(lane->receiving_since, {}).has_value();
@@ -525,7 +527,8 @@ void Client::ExpireCalls(ClientEffects* effects) {
     const CallId id = deadlines_.begin()->second;
     Call& call = calls_.at(id);
     const LaneState& lane = LaneAs(call.lane);
-    if (call.extendable && now_ < lane.advancing_until &&
+    const bool breaks = call.extendable && call.breaks == kBreaksMax;
+    if (call.extendable && !breaks && now_ < lane.advancing_until &&
         call.parked_until == raft::Time::Never()) {
       deadlines_.erase(deadlines_.begin());
       call.deadline = lane.advancing_until;
@@ -533,6 +536,7 @@ void Client::ExpireCalls(ClientEffects* effects) {
       continue;
     }
     std::string detail = "no answer before the deadline";
+    if (breaks) detail += kResponseBreaks;
     if (const std::string more = trouble(); !more.empty()) {
       detail += "; " + more;
     }

@@ -153,6 +153,7 @@ class Client {
     // answer, or was answered `outcome_unknown`.
     bool maybe_done = false;
     bool extendable = false;
+    uint8_t breaks = 0;  // links that ended within a response to its lane
     raft::Time parked_until = raft::Time::Never();  // Never: it is not
     std::string fails_with = {};  // at `parked_until`, unless it is empty
   };

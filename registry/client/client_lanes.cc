@@ -15,6 +15,9 @@ namespace raregistry::registry {
 namespace {
 
 constexpr raft::Duration kIdle = raft::Millis(10'000);
+// The leader may take three election timeouts to respond to a TransferRequest,
+// which cannot be repeated on another link.
+constexpr raft::Duration kTransferWait = raft::Millis(3'000);
 
 }  // namespace
 
@@ -213,7 +216,7 @@ void Client::DropLink(LaneState* lane, const std::string& hint,
 void Client::CutOffAttempts(LaneState* lane, ClientEffects* effects) {
   EndDetour(lane, effects);
   lane->known = lane->stale = false;
-  lane->receiving_since.reset();
+  const bool broke = std::exchange(lane->receiving_since, {}).has_value();
   lane->bytes.OnLinkClosed();
   const auto cut = std::move(lane->outstanding);
   lane->outstanding.clear();
@@ -225,6 +228,7 @@ void Client::CutOffAttempts(LaneState* lane, ClientEffects* effects) {
       if (it == calls_.end() || it->second.request != request) continue;
       it->second.request = 0;
       it->second.maybe_done = true;
+      if (broke && it->second.breaks < kBreaksMax) ++it->second.breaks;
       Requeue(*id, effects);
     } else if (const auto* alive =
                    std::get_if<KeepAliveAttempt>(&attempt.asker)) {
@@ -457,9 +461,12 @@ void Client::Send(LaneState* lane, CallId id, ClientEffects* effects) {
     CHECK_LT(command->sequence - command->acknowledged, kReplyWindow);
     encoded = EncodeCommand(*command);
   }
+  const raft::Duration waits =
+      std::holds_alternative<TransferRequest>(call.body)
+          ? kTransferWait
+          : PatienceOf(std::get_if<ReadRequest>(&call.body));
   ClientRequest& request =
-      BeginRequest(lane, id, PatienceOf(std::get_if<ReadRequest>(&call.body)),
-                   std::ssize(encoded), effects);
+      BeginRequest(lane, id, waits, std::ssize(encoded), effects);
   call.request = request.id;
   std::visit(
       [&]<typename Kind>(const Kind& body) {

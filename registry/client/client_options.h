@@ -73,6 +73,9 @@ struct ClientOptions {
   ProgramIdentity identity = {};
   // Every read asks for the identities of the sessions in its reply.
   bool read_identities = false;
+  // The details of failures end with their Shortage (see shortage.h), as they
+  // always do with `is_program`. Released users of this class compare details.
+  bool appends_shortage = false;
   // When the leader has been silent for this long, the client asks other
   // members who leads (LeaderCheck). After half as long, a dial is joined by
   // one to the next endpoint. 0 means never. If unset, the host decides.

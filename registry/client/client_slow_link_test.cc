@@ -184,5 +184,28 @@ TEST(SlowLinkTest, ArrivingBytesPostponeOnlyExtendableDeadlines) {
   EXPECT_EQ(hand.ResultOf(1), Error::kUnavailable);
 }
 
+TEST(SlowLinkTest, AResponseThatKeepsBreakingOffFailsAndSaysSo) {
+  ClientOptions options = Options();
+  options.open_session = false;
+  Hand hand(options);
+  hand.Step(StartCall{.call = CallId(1), .body = Get("k"), .extendable = true});
+  int attempts = 0;
+  for (; !hand.done.contains(1) && attempts < 10; ++attempts) {
+    hand.Open();
+    for (int i = 0; i < 20; ++i) {
+      hand.Step(BytesArrived{hand.link});
+      hand.RunTo(hand.now + Millis(500));
+    }
+    const size_t dials = hand.dials.size();
+    hand.Cut();
+    while (!hand.done.contains(1) && hand.dials.size() == dials) {
+      hand.TickTo(hand.client.NextDeadline());
+    }
+  }
+  EXPECT_EQ(attempts, 4);
+  EXPECT_NE(std::get<Failure>(hand.done.at(1)).detail.find("broke off"),
+            std::string::npos);
+}
+
 }  // namespace
 }  // namespace raregistry::registry::client_test

@@ -10,6 +10,16 @@
 #include "registry/protocol/rules.h"
 
 namespace raregistry::registry {
+namespace {
+
+// The leader tries for one election timeout. A target that was asked in time is
+// elected within another, or else whoever times out.
+raft::Duration TimeForTransfer(const raft::Raft& raft) {
+  return raft::Duration(3 * raft.config().election.value() +
+                        raft.TimeOfSyncs(5).value());
+}
+
+}  // namespace
 
 void Node::OnTransfer(ConnectionId connection, uint64_t request,
                       const TransferRequest& body, Effects* effects) {
@@ -56,23 +66,23 @@ void Node::OnTransfer(ConnectionId connection, uint64_t request,
 }
 
 void Node::RequestTransfer(const WaitingTransfer& asked, Effects* effects) {
-  // A new transfer gets its own time, and ends the wait for an abandoned one.
-  if (!transfers_.empty() && behavior().awaits_ordered_target()) {
-    AnswerTransfers(/*may_take_over=*/false, effects);
-  }
+  const bool awaits_abandoned = behavior().awaits_ordered_target() &&
+                                !transfers_.empty() &&
+                                !raft_.transfer_to().valid();
   transfer_asked_ = asked;
   StepRaft(raft::TransferLeadership{asked.to}, effects);
   transfer_asked_ = {};
+  // The new transfer gets its own time, and the earlier requests share it.
+  if (awaits_abandoned && raft_.transfer_to().valid()) {
+    ++counters_.transfers;
+    transfers_until_ = now_ + TimeForTransfer(raft_);
+  }
 }
 
 void Node::OnTransferBegun(const raft::TransferBegun& begun) {
   if (transfers_.empty()) {
     ++counters_.transfers;
-    // The leader tries for one election timeout; a target that was asked in
-    // time is elected within another, or else whoever times out.
-    transfers_until_ = now_ +
-                       raft::Duration(3 * config_.raft.election.value()) +
-                       raft_.TimeOfSyncs(5);
+    transfers_until_ = now_ + TimeForTransfer(raft_);
   }
   if (transfer_asked_.connection == kSelf) return;
   transfer_asked_.to = begun.to;

@@ -2,9 +2,10 @@
 // kDiskFull. That detail is frozen, so a node states the cause in
 // Failure::short_of.
 //
-// Inside a program, many types carry only an error and its detail. Client
-// therefore appends the cause to the detail. Code that writes a detail as JSON
-// takes the cause off again, and writes it as the field `short_of`.
+// Inside a program, many types carry only an error and its detail. Client can
+// therefore append the cause to the detail. The cause is taken off again
+// wherever a detail leaves the program: JSON and the responses of hosts have a
+// field `short_of` for it, and stored errors omit it.
 #ifndef RAREGISTRY_REGISTRY_PROTOCOL_SHORTAGE_H_
 #define RAREGISTRY_REGISTRY_PROTOCOL_SHORTAGE_H_
 

@@ -290,7 +290,11 @@ std::string_view Explain(Shortage shortage) {
 std::string PlainShortage(std::string_view detail) {
   const Shortage shortage = TakeShortage(&detail);
   if (shortage == Shortage::kUnknown) return std::string(detail);
-  for (const std::string_view vague : {kDiskFull, kDiskOrMemoryFull}) {
+  constexpr std::string_view kOfActor =
+      "the cluster has no memory or disk space left for it (see `registryctl "
+      "status` and the metric raregistry_records_full)";
+  for (const std::string_view vague :
+       {kDiskFull, kDiskOrMemoryFull, kOfActor}) {
     if (!detail.ends_with(vague)) continue;
     detail.remove_suffix(vague.size());
     return std::string(detail).append(Explain(shortage));

@@ -402,6 +402,7 @@ registry::ClientOptions Invocation::WriteOptions(raft::Duration ttl,
   registry::ClientOptions options;
   options.endpoints = endpoints();
   options.is_operator = is_operator;
+  options.appends_shortage = true;
   options.session_ttl = ttl;
   options.identity = net::OwnIdentity();
   options.deadline = timeout();

@@ -145,15 +145,15 @@ TEST_F(TransferTest, ATargetThatNeverCaughtUpIsNotAwaited) {
   EXPECT_EQ(cluster.As<Failure>(id).error, Error::kOutcomeUnknown);
 }
 
-TEST_F(TransferTest, ANewTransferEndsTheWaitForAnAbandonedOne) {
+TEST_F(TransferTest, ANewTransferGetsItsOwnTime) {
   cluster.CutOff(Other());
   const uint64_t first = cluster.Ask(leader, TransferRequest{Id(Other())});
   cluster.Run(Millis(850));
   const uint64_t second = cluster.Ask(leader, TransferRequest{Id(Other())});
-  EXPECT_EQ(cluster.As<Failure>(first).error, Error::kOutcomeUnknown);
   cluster.Run(Millis(100));
   cluster.HealAll();
   cluster.Run(Millis(100));
+  EXPECT_EQ(cluster.As<TransferReply>(first).leader, Id(Other()));
   EXPECT_EQ(cluster.As<TransferReply>(second).leader, Id(Other()));
 }
 
@@ -262,6 +262,15 @@ TEST(ClientTransferTest, IsNotAskedTwice) {
   told.Open();
   told.Answer(told.last(), Failure{Error::kOutcomeUnknown, "not in time", ""});
   EXPECT_EQ(told.ResultOf(1), Error::kOutcomeUnknown);
+}
+
+TEST(ClientTransferTest, OutlastsTheTimeoutOfAnAttempt) {
+  Hand hand(WithoutSession());
+  hand.Start(1, TransferRequest{});
+  hand.Open();
+  hand.RunTo(hand.now + Millis(3'000));
+  hand.Answer(hand.last(), TransferReply{NodeHarness::Id(1)});
+  EXPECT_EQ(hand.ResultOf(1), Error::kOk);
 }
 
 TEST(ClientTransferTest, WhatWasRefusedIsAskedAgain) {

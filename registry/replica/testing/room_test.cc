@@ -108,7 +108,9 @@ TEST_F(RoomTest, ALeaderWhoseLogWaitsHandsOver) {
 
 // Refused is not undone: an attempt before may be in the log.
 TEST(RoomClientTest, AfterALostAttemptNoSpaceIsNoAnswer) {
-  client_test::Hand hand;
+  ClientOptions options = client_test::Options();
+  options.appends_shortage = true;
+  client_test::Hand hand(options);
   hand.OpenSessionNow();
   hand.Start(1, client_test::Put("new"));
   hand.Answer(hand.last(), kRefused);
@@ -130,6 +132,15 @@ TEST(RoomClientTest, AfterALostAttemptNoSpaceIsNoAnswer) {
     EXPECT_EQ(TakeShortage(&detail), Shortage::kDisk);
     EXPECT_EQ(detail, call == 1 ? kDiskFull : kDiskOrMemoryFull);
   }
+}
+
+// Released programs compare the detail with kDiskFull.
+TEST(RoomClientTest, ByDefaultTheDetailIsUnchanged) {
+  client_test::Hand hand;
+  hand.OpenSessionNow();
+  hand.Start(1, client_test::Put("new"));
+  hand.Answer(hand.last(), kRefused);
+  EXPECT_EQ(std::get<Failure>(hand.done.at(1)), kRefused);
 }
 
 // ------------------------------------------------------------- the replica

@@ -91,10 +91,11 @@ class CausesTest(unittest.TestCase):
         self.assertEqual(body["short_of"], "memory")
         self.assertIn(cause, body["title"])
 
-        register = ("register", "r", "k", "v", "--ttl=1m")
-        self.assertIn(f"no_space: {cause}\n", self.cluster.ctl(*register, code=1))
+        # Records stop growing well before names do.
+        put = ("records", "put", "r", "k", "v")
+        self.assertIn(f"no_space: {cause}\n", self.cluster.ctl(*put, code=1))
         expected = {"error": "no_space", "detail": "disk", "short_of": "memory"}
-        self.assertEqual(self.failure(*register), expected)
+        self.assertEqual(self.failure(*put), expected)
 
     def test_a_dead_server_whose_lease_still_runs(self) -> None:
         self.start()
