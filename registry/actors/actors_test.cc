@@ -310,7 +310,11 @@ TEST_F(ActorsTest, CallerResendsInOrderAfterAllAttemptsHaveEnded) {
   EXPECT_TRUE(Take<ClusterRequest>().empty());
   Reply(sent.at(0), kRetry);
   FindHolder();
+  const ActorHeader first = *sent.at(0).request.actor;
   sent = Take<SendActorRequest>();
+  const ActorHeader& again = *sent.at(0).request.actor;
+  EXPECT_TRUE(again.retry && again.session == first.session &&
+              again.slot == first.slot && again.sequence == first.sequence);
   Reply(sent.at(0), kFull);
   Reply(sent.at(1), kFull);
   EXPECT_EQ(Take<MessageDone>(),

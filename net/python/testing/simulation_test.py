@@ -223,9 +223,10 @@ class ScheduleTest(unittest.TestCase):
         self.look_up(client)
         world.run(5 * LEASE)
         world.frozen_until[0] = world.frozen_until[2] = world.now + LEASE
-        lock = self.start(client, "a", math.inf)
-        world.run(3 * LEASE)
-        self.assertTrue(lock.valid(world.now) and world.cluster.names)
+        for _ in range(int(2 * LEASE)):
+            errors = self.look_up(client)
+            world.run(1)
+        self.assertEqual(errors, [None])
         self.assertEqual(client.machine.nodes.cluster.ids, world.cluster.ids)
 
     def test_a_rare_caller_moves_although_an_address_stays_dead(self):

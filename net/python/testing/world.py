@@ -30,7 +30,7 @@ class Link:
     exchange: Exchange
     visit: Visit
     arrival: float = 0
-    cluster: Optional[ClusterModel] = None  # which the request has reached
+    cluster: Optional[ClusterModel] = None  # a foreign one, or the one at arrival
 
 
 class Client:
@@ -97,6 +97,8 @@ class World:
         self.requests += 1
         visit = Visit(exchange.request, lambda response: self._respond(link, response))
         link = client.links[exchange] = Link(client, exchange, visit)
+        node = self.random.randrange(NODES) if self.balanced else exchange.node
+        link.cluster = self.foreign.get(node)
         if self._fault():  # the connection is refused
             return self.at(self.now + self._latency(), lambda: self._fail(link))
         if self._fault():  # the connection is never established
@@ -166,8 +168,7 @@ class World:
     def _arrive(self, link: Link) -> None:
         if self._postponed(link, lambda: self._arrive(link)):
             return
-        node = self.random.randrange(NODES) if self.balanced else link.exchange.node
-        cluster = link.cluster = self.foreign.get(node, self.cluster)
+        cluster = link.cluster = link.cluster or self.cluster
         if link.exchange.request is not PROBE and self._mismatch(link):
             self._respond(link, problem(412, "invalid"))
         elif self.now < self.outage_until or self._fault():
