@@ -278,6 +278,7 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
   EndAttempt(attempt.call, outcome == CallOutcome::kRetry, *env);
   if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry) {
     route.phase = Phase::kDraining;
+    calls_.at(attempt.call).crashes.responder = {};
     if (route.trouble.empty()) {
       route.trouble =
           "the actor is stopping or moving, and a handler may still be running";
@@ -319,8 +320,7 @@ void ActorCalls::OnPollOutcome(Attempt attempt, CallOutcome outcome,
   const bool had_digest = calls_.at(attempt.call).digest != 0;
   if (calls_.at(attempt.call).renews) calls_.at(attempt.call).crashes = {};
   EndAttempt(attempt.call, /*in_doubt=*/false, *env);
-  calls_.at(attempt.call).crashes.suspect = SessionId();
-  routes_.at(attempt.route).failures = 0;
+  NoteResponse(attempt, outcome);
   if (outcome == CallOutcome::kFailed) text = kNotWatchable;
   const bool threw = outcome == CallOutcome::kRejected &&
                      text != kNotWatchable && IsHandlersOwnFailure(text);
@@ -588,12 +588,6 @@ raft::Time ActorCalls::NextDeadline() const {
   if (!deadlines_.empty()) next = std::min(next, deadlines_.begin()->first);
   if (!pauses_.empty()) next = std::min(next, pauses_.begin()->first);
   return next;
-}
-
-size_t ActorCalls::entries() const {
-  return calls_.size() + attempts_.size() + routes_.size() + types_.size() +
-         pauses_.size() + to_look_up_.size() + listings_.size() +
-         link_checks_.size() + links_.size();
 }
 
 }  // namespace raregistry::registry

@@ -48,8 +48,13 @@ class ActorCalls {
     SessionId suspect;  // a host whose connection has closed, and may be alive
     bool parked = false;   // the suspect held a poll that `renews`
     uint32_t excused = 0;  // deaths of such hosts, which `count` omits
-    // A death was excused, although the limit is 1. Until its next response,
-    // the poll is sent only to `approved`, and is otherwise handed back.
+    // The activation that has responded last, unless it has said that it stops,
+    // and a revision at which it held the name.
+    ProcessAt responder;
+    Revision held_at;
+    // The limit is 1, and the responder may have crashed. Until its next
+    // response, the poll is handed back before it goes to another activation
+    // than `responder` or `approved`.
     bool guarded = false;
     Pid approved;
   };
@@ -140,6 +145,7 @@ class ActorCalls {
     uint32_t failures = 0;  // since the last completed call
     ProcessAt at;
     raft::Time located;
+    Revision looked_up;                // of the latest lookup
     std::optional<Shedding> shedding;  // when its attempts have ended
     bool cut_off = false;              // one of its calls has a suspect
     uint8_t without_address = 0;       // consecutive lookups
@@ -232,6 +238,7 @@ class ActorCalls {
   // Ends the guarded polls that lack an approval. Returns whether there were
   // any.
   bool HandBack(const Route& route, Env* env);
+  void NoteResponse(Attempt poll, CallOutcome outcome);
   void OnActivation(RouteId id, const MessageAnswered& response, Env* env);
   void OnLinkLost(const std::string& address, bool in_doubt, Env* env);
   void CheckLink(const std::string& address, Env* env);

@@ -203,6 +203,7 @@ void ActorCalls::OnLookup(RouteId id, const CallResult& result, Env* env) {
   const ReadReply* reply = ReplyOrRetry(id, result, env);
   if (reply == nullptr) return;
   Route* route = &routes_.at(id);
+  route->looked_up = reply->revision;
   const bool guarded = CountCrashes(
       route,
       reply->registrations.empty() ? SessionId()
@@ -292,6 +293,16 @@ bool ActorCalls::CountCrashes(Route* route, SessionId holder, Env* env) {
   return guarded;
 }
 
+void ActorCalls::NoteResponse(Attempt poll, CallOutcome outcome) {
+  Route& route = routes_.at(poll.route);
+  route.failures = 0;
+  Call& call = calls_.at(poll.call);
+  call.crashes.suspect = SessionId();
+  if (call.crashes_max != 1 || outcome == CallOutcome::kFull) return;
+  call.crashes.responder = route.at;
+  call.crashes.held_at = route.looked_up;
+}
+
 bool ActorCalls::HasLostHost(uint64_t poll) const {
   const auto found = calls_.find(poll);
   if (found == calls_.end()) return false;
@@ -303,7 +314,14 @@ bool ActorCalls::HandBack(const Route& route, Env* env) {
   const size_t before = route.waiting.size();
   for (auto next = route.waiting.begin(); next != route.waiting.end();) {
     const uint64_t number = *next++;
-    const Crashes& crashes = calls_.at(number).crashes;
+    Call& call = calls_.at(number);
+    Crashes& crashes = call.crashes;
+    if (crashes.responder.process == route.at.process) continue;
+    // Another subscriber's poll may have crashed the host between two polls of
+    // this topic.
+    crashes.guarded |= call.crashes_max == 1 &&
+                       crashes.responder.process != Pid() &&
+                       !links_.Responds(crashes.responder.address);
     if (!crashes.guarded || crashes.approved == route.at.process) continue;
     Finish(number, Error::kUnavailable, "", env);
     poll_results_.back().handed_back = route.at;
@@ -530,6 +548,12 @@ void ActorCalls::OnLinkChecked(uint64_t request, const CallResult& result,
   for (const RouteId id : links_.RoutesOf(at.address)) {
     Relocate(id, &routes_.at(id), env);
   }
+}
+
+size_t ActorCalls::entries() const {
+  return calls_.size() + attempts_.size() + routes_.size() + types_.size() +
+         pauses_.size() + to_look_up_.size() + listings_.size() +
+         link_checks_.size() + links_.size();
 }
 
 }  // namespace raregistry::registry

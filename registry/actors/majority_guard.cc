@@ -57,7 +57,7 @@ std::optional<std::string> WhyMajorityIsAtRisk(const CallResult& result) {
 
 void MajorityGuard::Ask(uint64_t topic, const std::string& type,
                         ProcessAt actor) {
-  checks_[type].queued.push_back({topic, std::move(actor), std::nullopt});
+  checks_[type].queued.push_back({.topic = topic, .actor = std::move(actor)});
 }
 
 // The list comes first, because a linearizable read moves the link away from a
@@ -89,7 +89,8 @@ std::vector<MajorityGuard::Verdict> MajorityGuard::OnResponse(
     const auto why = WhyMajorityIsAtRisk(response.result);
     if (why.has_value()) check.not_before = env->now + kPauseAfterRefusal;
     for (Verdict& verdict : check.running) {
-      if (is_exposed(verdict)) verdict.why_wait = why;
+      verdict.exposed = is_exposed(verdict);
+      if (verdict.exposed) verdict.why_wait = why;
     }
   } else if (check.list.Take(response.result) ==
              HostListReader::Outcome::kPartial) {

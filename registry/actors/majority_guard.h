@@ -24,7 +24,8 @@ namespace raregistry::registry {
 
 // FORMAT: the Python client recognizes this beginning of a reason to wait.
 inline constexpr std::string_view kSparesMajority =
-    "the actor's host has crashed, and another crash could cost the cluster "
+    "the actor's host may have crashed, and another crash could cost the "
+    "cluster "
     "its majority";
 
 class MajorityGuard {
@@ -34,6 +35,7 @@ class MajorityGuard {
   struct Verdict {
     uint64_t topic = 0;
     ProcessAt actor;
+    bool exposed = false;                 // the actor's host may embed a node
     std::optional<std::string> why_wait;  // absent: the read may be sent
   };
 

@@ -1,6 +1,7 @@
 #include "registry/actors/subscriptions.h"
 
 #include <algorithm>
+#include <variant>
 #include <vector>
 
 #include "raft/base/digest.h"
@@ -26,6 +27,9 @@ constexpr uint32_t kMissingMethodRetries = 300;
 // many such deaths in a row, growing pauses let the hosts restart.
 constexpr uint32_t kExcusedDeathsMax = 3;
 constexpr Backoff kCrashPause{raft::Millis(1'000), raft::Millis(32'000)};
+constexpr raft::Duration kTrialPause = raft::Millis(20);
+// The member that serves the history of a name may lag.
+constexpr raft::Duration kReleaseWait = raft::Millis(1'000);
 
 }  // namespace
 
@@ -45,7 +49,13 @@ void Subscriptions::Add(Subscribe&& subscribe, Env* env) {
     topic.responded = old.responded;
     topic.crashes.excused = old.crashes.excused;
     topic.paused_for = old.paused_for;
-    after_crash |= old.crashes.guarded || polls_.HasLostHost(old.poll);
+    if (old.target.type == topic.target.type &&
+        old.target.key == topic.target.key) {
+      topic.crashes.responder = old.crashes.responder;
+      topic.crashes.held_at = old.crashes.held_at;
+    }
+    after_crash |= old.crashes.guarded || old.crashes.suspect != SessionId() ||
+                   polls_.HasLostHost(old.poll);
   }
   if (is_new) topic.crashes.guarded = after_crash && crashes_max == 1;
   topic.subscribers.emplace(last_number_, subscribe.subscription);
@@ -131,21 +141,74 @@ void Subscriptions::Settle(Env* env) {
   guard_.Settle(env);
 }
 
+// The requests for OnRelease are numbered by their topics, above the guard's.
 void Subscriptions::OnGuardResponse(const ClusterResponse& response, Env* env) {
-  for (MajorityGuard::Verdict& verdict : guard_.OnResponse(response, env)) {
-    const auto found = topics_.find(verdict.topic);
-    if (found == topics_.end()) continue;
-    Topic& topic = found->second;
-    topic.asks_guard = false;
-    if (verdict.why_wait.has_value()) {
-      Wait(verdict.topic,
-           {.error = Error::kUnavailable, .text = *std::move(verdict.why_wait)},
-           kPollBackoff.Doubled(topic.failures), env);
-    } else {
-      topic.crashes.approved = verdict.actor.process;
-      Poll(verdict.topic, &topic, env);
-    }
+  if (response.tag.id >= ActorCalls::kFirstOfPolls) {
+    return OnRelease(response.tag.id - ActorCalls::kFirstOfPolls,
+                     response.result, env);
   }
+  for (MajorityGuard::Verdict& verdict : guard_.OnResponse(response, env)) {
+    OnVerdict(std::move(verdict), env);
+  }
+}
+
+void Subscriptions::OnVerdict(MajorityGuard::Verdict verdict, Env* env) {
+  const uint64_t id = verdict.topic;
+  const auto found = topics_.find(id);
+  if (found == topics_.end()) return;
+  Topic& topic = found->second;
+  if (verdict.why_wait.has_value()) {
+    topic.why_wait = *std::move(verdict.why_wait);
+    if (topic.crashes.responder.process == Pid()) {
+      return WaitForVoter(id, &topic, env);
+    }
+    // An orderly stop between two polls looks like a crash, except in the
+    // history of the name.
+    return env->Read(
+        {Env::Purpose::kGuardMajority, ActorCalls::kFirstOfPolls + id},
+        Changes{.registry = topic.target.type,
+                .range = KeyRange::OfKey(topic.target.key),
+                .after = topic.crashes.held_at,
+                .wait = kReleaseWait});
+  }
+  topic.asks_guard = false;
+  if (verdict.exposed) {
+    if (!trials_.empty() && tried_host_ != verdict.actor.address) {
+      return PollAt(id, &topic, env->now + kTrialPause, env);
+    }
+    tried_host_ = verdict.actor.address;
+    trials_.insert(id);
+  }
+  topic.crashes.approved = verdict.actor.process;
+  Poll(id, &topic, env);
+}
+
+// A host ends the processes of its actors, but a crash ends its whole session.
+void Subscriptions::OnRelease(uint64_t id, const CallResult& result, Env* env) {
+  const auto found = topics_.find(id);
+  if (found == topics_.end()) return;
+  Topic& topic = found->second;
+  const auto is_orderly = [&topic](const RegistrationChange& change) {
+    return change.registration.pid == topic.crashes.responder.process &&
+           change.gone == Reason::kProcessEnded;
+  };
+  const auto* reply = std::get_if<ReadReply>(&result);
+  const bool orderly =
+      reply != nullptr && std::ranges::any_of(reply->changes, is_orderly);
+  if (ErrorOf(result) != Error::kUnavailable) topic.crashes.responder = {};
+  if (!orderly) return WaitForVoter(id, &topic, env);
+  topic.asks_guard = topic.crashes.guarded = false;
+  Poll(id, &topic, env);
+}
+
+// This wait can last for hours, so its cause replaces an earlier one.
+void Subscriptions::WaitForVoter(uint64_t id, Topic* topic, Env* env) {
+  topic->asks_guard = false;
+  if (!std::exchange(topic->told_why, true)) topic->waiting = 0;
+  Wait(id,
+       {.error = Error::kUnavailable,
+        .text = std::exchange(topic->why_wait, {})},
+       kPollBackoff.Doubled(topic->failures), env);
 }
 
 void Subscriptions::OnResult(ActorCalls::PollResult result, Env* env) {
@@ -154,8 +217,10 @@ void Subscriptions::OnResult(ActorCalls::PollResult result, Env* env) {
   if (found == topics_.end()) return;
   Topic& topic = found->second;
   topic.poll = 0;
+  trials_.erase(id);
   if (result.handed_back.has_value()) {
     topic.crashes = result.crashes;
+    topic.crashes.approved = Pid();
     topic.asks_guard = true;
     return guard_.Ask(id, topic.target.type, *std::move(result.handed_back));
   }
@@ -197,7 +262,10 @@ void Subscriptions::OnResponse(uint64_t id, ActorCalls::PollResult result,
   topic.failures = 0;
   topic.responded = true;
   const uint32_t deaths = result.crashes.excused;
-  topic.crashes = {.excused = deaths};
+  topic.told_why = false;
+  topic.crashes = {.excused = deaths,
+                   .responder = std::move(result.crashes.responder),
+                   .held_at = result.crashes.held_at};
   if (deaths > std::exchange(topic.paused_for, deaths) &&
       deaths >= kExcusedDeathsMax) {
     return Wait(id,
@@ -249,6 +317,7 @@ void Subscriptions::Erase(uint64_t id, Env* env) {
   }
   pauses_.erase({topic.paused_until, id});
   topic_of_.erase(topic.target);
+  trials_.erase(id);
   polls_.AbandonPoll(topic.poll, env);
 }
 

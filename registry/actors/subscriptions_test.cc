@@ -136,11 +136,14 @@ class PollTest : public testing::Test {
     }
     subscriptions_.polls().OnLink(HostOpened{address}, &env_);
   }
-  // Responds to the two requests of MajorityGuard.
+  // Responds to the requests that precede a guarded poll.
   void ShowCluster(const CallResult& status = StatusOfThree(3),
                    const CallResult& hosts = ReadReply{}) {
     subscriptions_.OnGuardResponse(Respond(hosts), &env_);
     subscriptions_.OnGuardResponse(Respond(status), &env_);
+    for (const ClusterRequest& history : Take<ClusterRequest>()) {
+      subscriptions_.OnGuardResponse({history.tag, ReadReply{}}, &env_);
+    }
   }
   std::vector<uint64_t> Told(Kind kind) {
     std::vector<uint64_t> told;
@@ -308,8 +311,7 @@ class GuardedPollTest : public PollTest {
  protected:
   GuardedPollTest() {
     env_.options.host_crashes_max = 1;
-    env_.calls.silence = raft::Millis(60'000);
-    env_.options.route_lifetime = raft::Millis(60'000);
+    env_.options.route_lifetime = env_.calls.silence = raft::Millis(60'000);
     Watch(1);
     FindHolder();
     Reply(Sent(), "x");

@@ -4,6 +4,7 @@
 #include <map>
 #include <string>
 
+#include "registry/protocol/members.h"
 #include "sim/clients/program_workload.h"
 #include "sim/workloads/actors/application.h"
 #include "sim/workloads/actors/final_checks.h"
@@ -75,10 +76,7 @@ class ActorsWorkload : public ProgramWorkload {
   Finding Unsettled() override {
     if (const std::optional<uint32_t> leader = cluster_->leader()) {
       hosting_.leader_time = cluster_->replica(*leader)->node().cluster_time();
-    }
-    hosting_.node_stays_down = false;
-    for (uint32_t node = 0; node < cluster_->size(); ++node) {
-      hosting_.node_stays_down |= !cluster_->up(node);
+      hosting_.majority_needs_all = MajorityNeedsAll(*leader);
     }
     const Instant now = hosting_.world->scheduler->now();
     Finding finding = operator_ == nullptr ? Finding() : operator_->Unsettled();
@@ -106,6 +104,17 @@ class ActorsWorkload : public ProgramWorkload {
   }
 
  private:
+  bool MajorityNeedsAll(uint32_t leader) const {
+    size_t voters = 0;
+    size_t down = 0;
+    for (const raft::Member& member :
+         cluster_->replica(leader)->node().raft().members().members) {
+      if (member.after != raft::Standing::kVoter) continue;
+      ++voters;
+      down += cluster_->up(member.node.slot - 1) ? 0 : 1;
+    }
+    return registry::MajorityNeedsAll(voters, down);
+  }
   void CountInterrupted() {
     if (round_trip_us_ == 0) return;
     std::map<std::string, int64_t> counts;

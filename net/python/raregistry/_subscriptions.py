@@ -20,7 +20,7 @@ _SILENCE_MAX = 25.0  # a node sends a comment every 10 s
 _PAUSE = 0.1  # before reconnecting
 # The details of two `waiting` events begin with these texts.
 _NODE_STOPS = "this node did not relay the call: it is shutting down"
-_SPARES_MAJORITY = "the actor's host has crashed, and another crash could cost"
+_SPARES_MAJORITY = "the actor's host may have crashed, and another crash could cost"
 
 
 class EventReader:

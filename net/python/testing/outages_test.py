@@ -134,7 +134,7 @@ class LostRelayTest(unittest.TestCase):
     """A node may be embedded in the host that a subscription crashes."""
 
     STOPS = "this node did not relay the call: it is shutting down"
-    SPARES = "the actor's host has crashed, and another crash could cost the cluster"
+    SPARES = "the actor's host may have crashed, and another crash could cost"
 
     def subscribe(self, **options: int) -> None:
         self.reports: list[str] = []

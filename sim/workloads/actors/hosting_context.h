@@ -112,7 +112,8 @@ struct HostingContext {
   uint64_t overwritten_key = 0;
   Instant overwritten_until;
   registry::ClusterTime leader_time;  // at the last poll after the faults
-  bool node_stays_down = false;       // likewise; a corrupt disk can cause that
+  // Likewise. A node with a corrupt disk stays down after the faults.
+  bool majority_needs_all = false;
 };
 
 }  // namespace raregistry::sim

@@ -246,7 +246,7 @@ void Subscribers::CheckParked(const HeldPoll& poll) {
 }
 
 bool Subscribers::MayWaitForVoter() const {
-  return crashes_max_ == 1 && lost_a_host_ && context_->node_stays_down;
+  return crashes_max_ == 1 && lost_a_host_ && context_->majority_needs_all;
 }
 
 std::string Subscribers::WhyBehind() const {

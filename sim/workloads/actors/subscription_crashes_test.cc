@@ -49,6 +49,7 @@ class WatchedRead : public ScriptTest {
       now_ms_ = ms;
       lost_majority_ |= !HasMajority();
       if (ms == subscribe_ms_) Subscribe(subscription_);
+      also_(ms);
       if (ms == kFaultMs) fault();
       if (ms == kFaultMs + 200) Call("k");
     });
@@ -56,6 +57,21 @@ class WatchedRead : public ScriptTest {
   }
   void RunPoisoned(int length_ms) {
     Run(length_ms, [this] { poisoned_ = true; });
+  }
+
+  void SubscribeTo(const std::string& key, const std::string& request) {
+    registry::Subscribe other = subscription_;
+    other.subscription = registry::SubscriptionId(++last_subscription_);
+    other.key = key;
+    other.request = request;
+    Subscribe(other);
+  }
+  // Such a crowd pauses for 70 ms after each response of the busy actor.
+  void AddACrowd() {
+    also_ = [this](int ms) {
+      for (int i = 0; ms == 0 && i < 500; ++i) SubscribeTo("k", "crowd");
+      if (ms < kFaultMs + 100) Call("k");
+    };
   }
 
   bool HasWaitedForAVoter() const {
@@ -76,6 +92,8 @@ class WatchedRead : public ScriptTest {
                                     .method = "get",
                                     .request = "read",
                                     .host_crashes_max = 1};
+  std::function<void(int ms)> also_ = [](int) {};
+  uint64_t last_subscription_ = 1;
   int subscribe_ms_ = 0;
   int now_ms_ = 0;
   int written_ms_ = 0;
@@ -139,6 +157,36 @@ TEST_F(WatchedRead, AnOrderlyStopCausesNoWait) {
   Run(5'000, [this] { Stop(host_); });
   EXPECT_FALSE(HasWaitedForAVoter());
   ExpectCurrent();
+}
+
+TEST_F(WatchedRead, ACrashBetweenTwoPollsCountsButAnOrderlyStopDoesNot) {
+  restart_ms = kNeverMs;
+  AddACrowd();
+  for (int round = 0; round < 3; ++round) {
+    SCOPED_TRACE(round);
+    scenario.seed = round;
+    Embed(3);
+    RunPoisoned(5'000);
+    EXPECT_EQ(crashes_, 1);
+    Run(5'000, [this] { Stop(host_); });
+    EXPECT_FALSE(HasWaitedForAVoter());
+  }
+}
+
+TEST_F(WatchedRead, WaitingReadsResumeOnOneHostAtATime) {
+  restart_ms = 3'000;
+  subscribe_ms_ = kNeverMs;
+  subscription_.after_crash = true;
+  also_ = [this](int ms) {
+    for (int i = 0; ms == 2'500 && i < 6; ++i) SubscribeTo(Key(i), "read");
+  };
+  Embed(3);
+  Run(14'000, [this] {
+    Kill(0);
+    poisoned_ = true;
+  });
+  EXPECT_GE(crashes_, 2);
+  EXPECT_FALSE(lost_majority_);
 }
 
 TEST_F(WatchedRead, TheDefaultLimitCausesNoWait) {
