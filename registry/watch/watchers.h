@@ -47,8 +47,7 @@ class Watchers final : public ChangeListener {
       : legacy_scheduling_(legacy_scheduling), batch_items_(batch_items) {}
 
   // The watcher matches no change up to `checked`. It replaces a waiting one
-  // with the same connection and request: a client may reuse a number, and a
-  // forwarded request may arrive twice.
+  // with the same connection and request, because a client may reuse a number.
   void Add(Watcher watcher, Revision checked);
   void AddWoken(Watcher watcher);
   // Removes the watcher if it is waiting.
