@@ -295,7 +295,8 @@ class _Retries:
             deadline += self._attempt().request.wait
             first_deadline = deadline  # a page that keeps breaking off must fail
             while True:
-                yield Wait(min(deadline, self._next_attempt()), self._signal)
+                end = deadline + self._overtime()
+                yield Wait(min(end, self._next_attempt()), self._signal)
                 reply = self._collect()
                 if reply is not None:
                     return reply
@@ -303,13 +304,16 @@ class _Retries:
                 for one in self._open:
                     if one.request.page and one.started < first_deadline:
                         deadline = max(deadline, one.advanced + self._nodes.timeout)
-                if self._clock.now >= deadline:
+                if self._clock.now >= deadline + self._overtime():
                     raise self._give_up()
                 if self._clock.now >= self._next_attempt():
                     self._attempt()
         finally:
             for exchange in self._open:
                 self._abandon(exchange)
+
+    def _overtime(self) -> float:
+        return max((one.request.overtime for one in self._open if one.sent), default=0)
 
     def _next_attempt(self) -> float:
         due = self._not_before

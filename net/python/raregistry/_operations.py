@@ -18,6 +18,7 @@ from raregistry._sessions import RETRY_PAUSE, Purpose, Session, Sessions
 from raregistry._tasks import NEVER, Gate, Steps
 
 _MESSAGES_SINCE = 5  # a cluster version
+_CALL_OVERTIME_MAX = 0.5  # seconds
 _State = dict[tuple[str, int], Registration]  # by key and token
 
 
@@ -32,7 +33,9 @@ def perform(nodes: Nodes, request: Request) -> Steps[Reply]:
 
 def call_server(nodes: Nodes, request: Request) -> Steps[bytes]:
     where: Parameters = {**request.parameters, "timeout": call_timeout(nodes.timeout)}
-    timed = dataclasses.replace(request, parameters=where)
+    # The node names the cause of a failure only when that timeout has expired.
+    overtime = min(_CALL_OVERTIME_MAX, nodes.timeout / 4)
+    timed = dataclasses.replace(request, parameters=where, overtime=overtime)
     try:
         return (yield from perform(nodes, timed)).body
     except Invalid as error:

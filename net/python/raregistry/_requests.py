@@ -34,6 +34,7 @@ class Request:
     # A field that a successful response has. None: the body need not be JSON.
     expects: Optional[str] = ""
     wait: float = 0  # the node may delay its response for so long
+    overtime: float = 0  # a sent attempt may outlast the deadline by so long
     repeatable: bool = True
     has_receipt: bool = False  # so it can be repeated after the loss of its node
     stream: bool = False  # the connection stays open after the first line of the body

@@ -6,7 +6,7 @@ from typing import Any, Optional, Union
 
 from raregistry import Invalid, NotFound, OutcomeUnknown, Unavailable
 from raregistry._machine import Call, Machine
-from raregistry._operations import cancel_message
+from raregistry._operations import call_server, cancel_message
 from raregistry._requests import PROBE, Exchange, Parameters, Request, Response, Send
 from raregistry._tasks import Steps
 
@@ -134,6 +134,38 @@ class ActorCallsTest(ScriptedTest):
             self.session = response
             self.assertIsInstance(self.call(LOST), OutcomeUnknown)
             self.assertEqual(set(self.attempts[0]), {"timeout"})
+
+
+class ServerCallsTest(unittest.TestCase):
+    def call(self, late_response: Optional[Response]) -> Optional[Exception]:
+        """The only attempt gets its response just after the timeout of 5 s."""
+        machine = Machine(["a", "b"], 10, 5, "secret", {})
+        request = Request("POST", "/v1/calls", {}, b"", None, repeatable=False)
+        errors: list[Optional[Exception]] = []
+        machine.start(
+            Call(lambda m: call_server(m.nodes, request), lambda _, e: errors.append(e))
+        )
+        start, sent = machine.scheduler.now, []
+        for seconds in (0, 0, 5, 5.1, 5.2, 5.6):
+            for effect in machine.run(start + seconds):
+                if isinstance(effect, Send):
+                    effect.exchange.on_sending()
+                    if effect.exchange.request is PROBE:
+                        effect.exchange.on_response(OK)
+                    else:
+                        sent.append(effect.exchange)
+            if seconds == 5.1 and late_response:
+                sent[0].on_response(late_response)
+        self.assertEqual(len(sent), 1)
+        return errors[0]
+
+    def test_the_cause_arrives_after_the_timeout(self) -> None:
+        error = self.call(problem(503, "unavailable", "its server is gone"))
+        self.assertIsInstance(error, Unavailable)
+        self.assertIn("its server is gone", str(error))
+
+    def test_a_silent_node_leaves_the_outcome_unknown(self) -> None:
+        self.assertIsInstance(self.call(None), OutcomeUnknown)
 
 
 class MessagesTest(ScriptedTest):
