@@ -5,6 +5,7 @@
 
 #include "net/library/background.h"
 #include "net/library/guarded.h"
+#include "registry/client/trouble_text.h"
 
 namespace raregistry {
 inline namespace v1 {
@@ -136,8 +137,20 @@ void Background::On(const registry::ViewHindered& hindered) {
   if (!refused && hindered.why.error == registry::Error::kUnavailable) {
     ReportIfStale(found->second);
   }
-  if ((!refused && !overtaken) || net::Now() < report_watch_limit_at_) return;
+  const bool breaks =
+      hindered.why.detail.find(registry::kResponseBreaks) != std::string::npos;
+  if ((!refused && !overtaken && !breaks) ||
+      net::Now() < report_watch_limit_at_) {
+    return;
+  }
   report_watch_limit_at_ = net::Now() + raft::Millis(60'000);
+  if (breaks) {
+    Answer notice =
+        WhyNotWatched(state.registry(), state.unique(), hindered.why);
+    notice.code = Code::kWaiting;
+    notice.message += " The library keeps trying.";
+    return report_(notice);
+  }
   report_(refused ? TooManyWatches(state.registry(), hindered.why.detail)
                   : ListingOvertaken(state.registry()));
 }

@@ -9,6 +9,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/base/types.h"
+#include "registry/client/trouble_text.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -330,6 +331,22 @@ TEST_F(ProgramTest, ALookupBypassesNamesUnlessItMustWait) {
   EXPECT_TRUE(bypasses("r", "other"));
   Do(raft::Tick{Time(2)});
   EXPECT_EQ(Told<RequestCompleted>().size(), question);
+}
+
+TEST(ViewsTest, AResponseThatKeepsBreakingOffEndsOnlyAList) {
+  for (const bool once : {true, false}) {
+    Views views(Millis(1'000));
+    ViewsEffects effects;
+    views.Begin({.view = ViewId(1), .registry = "r", .once = once}, &effects);
+    const auto ends = [&](std::string_view detail) {
+      effects.clear();
+      views.OnAnswer(ViewId(1), Failure{.detail = std::string(detail)},
+                     &effects);
+      return std::holds_alternative<ViewOver>(effects.at(0));
+    };
+    EXPECT_FALSE(ends("no answer before the deadline"));
+    EXPECT_EQ(ends(kResponseBreaks), once);
+  }
 }
 
 }  // namespace

@@ -1,9 +1,11 @@
 #include "registry/program/views.h"
 
 #include <optional>
+#include <string>
 #include <utility>
 
 #include "raft/base/check.h"
+#include "registry/client/trouble_text.h"
 
 namespace raregistry::registry {
 
@@ -92,7 +94,12 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
   loading_.erase(view);
   if (std::exchange(open.stale, false)) return Ask(view, &open, effects);
   const Error error = ErrorOf(result);
-  if (EndsView(error)) {
+  // The arriving bytes of each new attempt would keep a List waiting forever.
+  const auto* failure = std::get_if<Failure>(&result);
+  const bool hopeless =
+      open.once && failure != nullptr &&
+      failure->detail.find(kResponseBreaks) != std::string::npos;
+  if (EndsView(error) || hopeless) {
     open_.erase(found);
     effects->push_back(ViewOver{view, std::move(result)});
     return;

@@ -17,6 +17,7 @@
 #include "net/tls/secrets.h"
 #include "net/tls/tls_files.h"
 #include "net/tls/tls_gate.h"
+#include "registry/client/trouble_text.h"
 #include "registry/text/plain_detail.h"
 #include "registry/text/results.h"
 #include "registry/text/secret_text.h"
@@ -369,6 +370,9 @@ registry::ReadReply Invocation::Read(
     registry::ReadReply reply = given_timeout().has_value()
                                     ? client->Read(operation)
                                     : client->ReadTransfer(operation);
+    if (reply.detail.find(registry::kResponseBreaks) != std::string::npos) {
+      return reply;
+    }
     // A transfer that advances and then stalls looks like a suspension.
     if (repeats == 2 && !given_timeout().has_value()) return reply;
     if (reply.error != Error::kUnavailable || !StoodStill(begun)) return reply;
