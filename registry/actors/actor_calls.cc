@@ -279,6 +279,11 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
   if (outcome == CallOutcome::kNoProcess || outcome == CallOutcome::kRetry) {
     route.phase = Phase::kDraining;
     calls_.at(attempt.call).crashes.responder = {};
+    if (polls()) {
+      for (const uint64_t poll : route.sent) {
+        calls_.at(poll).crashes.responder = {};
+      }
+    }
     if (route.trouble.empty()) {
       route.trouble =
           "the actor is stopping or moving, and a handler may still be running";

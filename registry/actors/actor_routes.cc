@@ -322,6 +322,8 @@ bool ActorCalls::HandBack(const Route& route, Env* env) {
     crashes.guarded |= call.crashes_max == 1 &&
                        crashes.responder.process != Pid() &&
                        !links_.Responds(crashes.responder.address);
+    // The responder's orderly stop must not excuse a crash of the next host.
+    if (!crashes.guarded) crashes.responder = {};
     if (!crashes.guarded || crashes.approved == route.at.process) continue;
     Finish(number, Error::kUnavailable, "", env);
     poll_results_.back().handed_back = route.at;
@@ -476,6 +478,11 @@ void ActorCalls::OnLink(const HostClosed& event, Env* env) {
   links_.OnClosed(event.address, env->now);
   for (const RouteId id : links_.RoutesOf(event.address)) {
     Route& route = routes_.at(id);
+    // The responder may restart at its address before it has lost the name.
+    for (const uint64_t number : route.waiting) {
+      Crashes& crashes = calls_.at(number).crashes;
+      crashes.guarded |= crashes.responder.address == event.address;
+    }
     if (event.nothing_begun || route.sent.empty()) continue;
     route.cut_off = true;
     for (const uint64_t number : route.sent) {

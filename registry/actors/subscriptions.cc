@@ -27,7 +27,9 @@ constexpr uint32_t kMissingMethodRetries = 300;
 // many such deaths in a row, growing pauses let the hosts restart.
 constexpr uint32_t kExcusedDeathsMax = 3;
 constexpr Backoff kCrashPause{raft::Millis(1'000), raft::Millis(32'000)};
-constexpr raft::Duration kTrialPause = raft::Millis(20);
+constexpr raft::Duration kTrialPause = raft::Millis(50);
+// A read that hangs must not hold up the topics on other hosts.
+constexpr raft::Duration kTrialMax = raft::Millis(1'000);
 // The member that serves the history of a name may lag.
 constexpr raft::Duration kReleaseWait = raft::Millis(1'000);
 
@@ -173,10 +175,13 @@ void Subscriptions::OnVerdict(MajorityGuard::Verdict verdict, Env* env) {
   }
   topic.asks_guard = false;
   if (verdict.exposed) {
-    if (!trials_.empty() && tried_host_ != verdict.actor.address) {
+    if (trials_.empty() || env->now >= trials_end_) {
+      trials_.clear();
+      tried_host_ = verdict.actor.address;
+      trials_end_ = env->now + kTrialMax;
+    } else if (tried_host_ != verdict.actor.address) {
       return PollAt(id, &topic, env->now + kTrialPause, env);
     }
-    tried_host_ = verdict.actor.address;
     trials_.insert(id);
   }
   topic.crashes.approved = verdict.actor.process;

@@ -42,6 +42,7 @@ class WatchedRead : public ScriptTest {
       }
       host_ = handler->host;
       handler->result.text = std::to_string(written_ms_);
+      if (handler->request == "hang") handler->ms = 8'000;
       handler->crashes = poisoned_ && now_ms_ < length_ms;
       crashes_ += handler->crashes ? 1 : 0;
     };
@@ -187,6 +188,18 @@ TEST_F(WatchedRead, WaitingReadsResumeOnOneHostAtATime) {
   });
   EXPECT_GE(crashes_, 2);
   EXPECT_FALSE(lost_majority_);
+}
+
+TEST_F(WatchedRead, HungReadsHoldUpNoOtherHost) {
+  subscription_.after_crash = true;
+  subscribe_ms_ = 1'500;
+  Embed(3);
+  for (Host& host : hosts) host.threads = 16;
+  also_ = [this](int ms) {
+    if (ms % 200 == 0 && ms < 1'500) SubscribeTo(Key(ms), "hang");
+  };
+  Run(4'900, [] {});
+  ExpectCurrent();
 }
 
 TEST_F(WatchedRead, TheDefaultLimitCausesNoWait) {
