@@ -4,21 +4,18 @@ The client keeps the IDs of the first node that states them. It never uses a nod
 another cluster ID. Another founding ID can mean that the cluster was recreated, but
 also that an address leads to the wrong machine, where a lock would get a second holder.
 The client therefore moves only if every address has another founding ID, or if its own
-cluster has not responded at any address for a whole lease.
+cluster has not responded at any address for a whole lease. A single address may be a
+load balancer with one wrong node, so there only the silence counts.
 """
 
 from __future__ import annotations
 
-import collections
 from typing import Callable, Optional
 
 from raregistry._requests import ClusterIds, Exchange, Request, Response
 from raregistry._tasks import NEVER, Scheduler
 
 _SILENCE_WITHOUT_LEASE = 10.0  # replaces the lease, as in the C++ client
-# A single address may be a load balancer with one wrong node. Each of these refusals
-# comes over a new connection.
-_REFUSALS_OF_ONE_ADDRESS = 16
 
 
 class OwnCluster:
@@ -27,6 +24,8 @@ class OwnCluster:
     ) -> None:
         self.ids = ClusterIds()
         self.on_replaced: Callable[[], None] = lambda: None
+        # The only address keeps leading to another cluster, which may be recreated.
+        self.on_doubt: Callable[[], None] = lambda: None
         self.has_lease: Callable[[], bool] = lambda: False
         self._clock = clock
         self._addresses = addresses
@@ -38,7 +37,7 @@ class OwnCluster:
         self._last_miss = -NEVER
         # The addresses that have failed recently, and those with another founding ID.
         self._missed: set[int] = set()
-        self._recreated: collections.Counter[int] = collections.Counter()
+        self._recreated: set[int] = set()
 
     @property
     def generation(self) -> int:
@@ -58,16 +57,21 @@ class OwnCluster:
             return None
         return self._former[generation]
 
-    def on_miss(self, node: int) -> None:
-        """An attempt at `node` has failed, or is overdue."""
-        now = self._clock.now
-        # An address may have recovered while the client was idle.
+    def on_miss(self, exchange: Exchange) -> None:
+        """The attempt has failed, or is overdue."""
+        now, result = self._clock.now, exchange.result
+        if isinstance(result, Response) and result.ids == self.ids:
+            return  # A node without a leader still shows that its cluster exists.
+        # The cluster may have recovered while the client was idle. The silence goes on
+        # only if the client found nothing but another cluster before.
         if now > self._last_miss + self._idle_after:
+            if not (self._recreated and len(self._missed) == self._addresses):
+                self._first_miss = NEVER
             self._missed.clear()
             self._recreated.clear()
         self._first_miss = min(self._first_miss, now)
         self._last_miss = now
-        self._missed.add(node)
+        self._missed.add(exchange.node)
 
     def accepts(self, exchange: Exchange, response: Response) -> bool:
         """Learns from a response, and returns whether it is from this cluster."""
@@ -83,8 +87,8 @@ class OwnCluster:
         # A late response from the former cluster must not bring the client back.
         if stated.cluster != own.cluster or exchange.expected != own:
             return False
-        self.on_miss(exchange.node)
-        self._recreated[exchange.node] += 1
+        self.on_miss(exchange)
+        self._recreated.add(exchange.node)
         if not self._is_replaced():
             exchange.inconclusive = self._addresses == 1
             return False
@@ -100,9 +104,7 @@ class OwnCluster:
             patience = min(patience, _SILENCE_WITHOUT_LEASE)
         if self._clock.now >= self._first_miss + patience:
             return len(self._missed) == self._addresses
-        if self._addresses == 1:
-            return self._recreated[0] >= _REFUSALS_OF_ONE_ADDRESS
-        return len(self._recreated) == self._addresses
+        return len(self._recreated) == self._addresses > 1
 
     def _end_silence(self) -> None:
         self._first_miss = NEVER

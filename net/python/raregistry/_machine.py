@@ -56,6 +56,7 @@ class Machine:
         self.actors = ActorCalls(self.nodes, self.sessions)
         self.calls: dict[Call, Task] = {}
         self.nodes.cluster.on_replaced = self._on_replaced
+        self.nodes.cluster.on_doubt = self.sessions.abandon_all
         self.nodes.cluster.has_lease = self.sessions.any_open
 
     def start(self, call: Call) -> None:

@@ -28,6 +28,7 @@ _ATTEMPTS_OPEN_MAX = 3
 _RENEWALS_OPEN_MAX = 8  # their attempts follow each other more closely
 _SHORT_POLLS_PER_SECOND = 200
 _HOST_CRASHES_MAX = 3  # the default of the nodes
+_REFUSALS_MAX = 16  # in a row by another cluster, each over a new connection
 _NOT_RELAYED = "this node did not relay the call: "
 
 
@@ -225,7 +226,7 @@ class Nodes:
                 if not (b"no_leader" in result.body or b"stuck" in result.body):
                     continue
             self.silent[node] = clock.now
-            self.cluster.on_miss(node)
+            self.cluster.on_miss(probe)
             self.leave(node)
             for exchange in self._waiting[node]:
                 # The probe may be queued behind the bytes of this exchange.
@@ -286,6 +287,7 @@ class _Retries:
         self._signal = Signal()
         self._open: list[Exchange] = []
         self._failures = 0
+        self._refusals = 0
         self._not_before = -NEVER
         self._error: Optional[Error] = None
         self._doubtful = False
@@ -368,7 +370,7 @@ class _Retries:
                 if not exchange.overdue and now >= self._due(exchange):
                     exchange.overdue = True
                     nodes.silent[exchange.node] = now
-                    nodes.cluster.on_miss(exchange.node)
+                    nodes.cluster.on_miss(exchange)
                     nodes.leave(exchange.node)
                 continue
             self._open.remove(exchange)
@@ -394,15 +396,18 @@ class _Retries:
         self._nodes.leave(exchange.node)
         if exchange.sent and not error.name and not exchange.misdirected:
             exchange.request.parameters.update(exchange.request.after_loss)
-        self._nodes.cluster.on_miss(exchange.node)
+        self._nodes.cluster.on_miss(exchange)
         # A node's own explanation is more useful than another node's closed port.
         if error.name or self._error is None or not self._error.name:
             self._error = error
         self._doubtful |= isinstance(error, OutcomeUnknown)
         if self._is_final(exchange.request, error):
             raise unknown_outcome(error) if self._doubtful else error
-        if exchange.inconclusive:  # The next attempt follows without a pause.
-            return
+        self._refusals = self._refusals + 1 if exchange.inconclusive else 0
+        if 0 < self._refusals < _REFUSALS_MAX:
+            return  # The next attempt follows without a pause.
+        if self._refusals == _REFUSALS_MAX:
+            self._nodes.cluster.on_doubt()
         self._failures += 1
         rounds, rest = divmod(self._failures, len(self._nodes.addresses))
         if rest == 0:

@@ -147,6 +147,13 @@ class Sessions:
     def any_open(self) -> bool:
         return any(one.number and not one.ended for one in self.live)
 
+    def abandon_all(self) -> None:
+        """The cluster may have been replaced. If not, the sessions expire there."""
+        for session in tuple(self.live):
+            if session.number and not session.ended:
+                self.abandoned.append(session.number)
+                self.end(session, delete=False)
+
     def lose_all(self) -> None:
         """The cluster was replaced. A session that is still opening opens there."""
         self.abandoned.clear()
@@ -263,7 +270,7 @@ class Sessions:
 
     def _renew(self, session: Session, opened: Reply) -> Steps[None]:
         due = opened.exchange.started + self.lease / 3
-        version = session.cluster_version
+        version, node = session.cluster_version, opened.exchange.node
         while not session.ended:
             yield from self._await_renewal(session, due)
             if not (session.users or session.used or session.orders_messages):
@@ -274,11 +281,13 @@ class Sessions:
                 known = session.removals_known or session.number
                 request.parameters["removed_after"] = known
             reply = yield from self._keep_alive(session, request)
+            if reply is None or reply.exchange.node != node:  # the node had stopped
+                session.early_pause = _EARLY_RENEWAL_PAUSE
             if reply is None:
                 due = self._clock.now + min(RETRY_PAUSE, self._patience)
                 continue
             due = reply.exchange.started + self.lease / 3
-            version = reply.fields.get("cluster_version", 0)
+            version, node = reply.fields.get("cluster_version", 0), reply.exchange.node
             if removals := reply.fields.get("removals"):
                 session.removals_known = removals["through"]
                 session.removed.update(removals["processes"])

@@ -184,6 +184,10 @@ class ScheduleTest(unittest.TestCase):
         client = Client(world, "client")
         lock = self.start(client, "a", 0)
         world.run(0.1)
+        for node in (1, 2):  # Nodes that stop do not lengthen the pause.
+            client.machine.nodes.current = node
+            world.close_connections(client)
+            world.run(1.1)
         world.recreate([client])
         world.run(1.2)
         self.assertFalse(lock.valid(world.now))
@@ -209,18 +213,40 @@ class ScheduleTest(unittest.TestCase):
             lock = self.start(client, "a", 0)
             world.run(1)
             world.balanced, world.foreign[1] = True, ClusterModel(4, ids)
-            world.run(20 * LEASE)
+            for _ in range(64):  # Only the wrong node responds to these at once.
+                watch = _operations.Watch({"registry": "r", "prefix": "quiet"})
+                call = Call(lambda m, w=watch: w.fill(m.nodes), lambda *_: None)
+                client.do(lambda: client.machine.start(call))
+            world.run(2 * LEASE)
             self.assertTrue(lock.valid(world.now))
             world.foreign.clear()
             world.recreate([client])
             world.run(1.5)
             self.assertFalse(lock.valid(world.now))
 
+    def test_one_address_moves_a_client_only_after_a_lease(self):
+        """A balancer may choose its wrong node for a while."""
+        for seconds, moves in ((LEASE - 1, False), (2 * LEASE, True)):
+            world = World(0, 4)
+            client = Client(world, "client", nodes=1)
+            lock = self.start(client, "a", 0)
+            world.run(1)
+            world.foreign[0] = other = ClusterModel(4, ClusterIds(1, 2))
+            for _ in range(int(seconds)):
+                self.look_up(client)
+                world.run(1)
+                self.assertFalse(lock.valid(world.now))
+            world.foreign.clear()
+            self.assertEqual(client.machine.nodes.cluster.ids == other.ids, moves)
+
     def test_a_short_silence_does_not_move_an_idle_client(self):
         world = World(0, 4)
         world.foreign[1] = ClusterModel(4, ClusterIds(1, 2))
         client = Client(world, "client")
         self.look_up(client)
+        world.run(1)
+        world.outage_until = world.now + 2 * TIMEOUT
+        self.look_up(client)  # This failure is no part of the later silence.
         world.run(5 * LEASE)
         world.frozen_until[0] = world.frozen_until[2] = world.now + LEASE
         for _ in range(int(2 * LEASE)):
