@@ -184,7 +184,9 @@ TEST_F(LifetimesTest, ACanceledMonitorLeavesNoCallbackAndNoWatch) {
   Held held = names.Hold("k");
   const Registration found = *names.Lookup("k");
   const auto await_watches = [&](uint64_t count) {
-    while (server.Watches() != count) std::this_thread::yield();
+    while (server.Watches() != count) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
   };
   const auto owned = std::make_shared<int>();
   const auto never = [owned](const Change&) { ADD_FAILURE(); };

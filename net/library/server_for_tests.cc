@@ -109,7 +109,7 @@ uint64_t ServerForTests::Watches() {
   net::BlockingClient client({.client = {.endpoints = {endpoint()}}});
   return registry::CounterValue(
       std::get<registry::StatusReply>(client.Call(registry::StatusRequest{})),
-      counters::kWatches);
+      counters::kWatchers);
 }
 
 void ServerForTests::AllowOnly(const std::string& grant) {
