@@ -148,7 +148,7 @@ TEST_F(ProcessEnvironmentTest, AHolderNoticesTheRemovalOfItsNameAndRegistry) {
         Start("exec registryctl register services web 1 --hold --ttl=3s 2>&1");
     Await(holder, "held until");
     Run("registryctl unregister services web --force && " + more);
-    EXPECT_THAT(holder->ReadOutput(), HasSubstr("the name was taken away"));
+    EXPECT_THAT(holder->ReadOutput(), HasSubstr("not_found"));
     EXPECT_NE(holder->Wait(), 0);
   }
 }
@@ -163,7 +163,7 @@ TEST_F(ProcessEnvironmentTest, HoldersStopWhenTheirLeaseExpires) {
   Await(holder, "held until");
   cluster_->Kill(0);
   EXPECT_EQ(locker->Wait(), 123);
-  EXPECT_THAT(holder->ReadOutput(), HasSubstr("the session is over"));
+  EXPECT_THAT(holder->ReadOutput(), HasSubstr("session_expired"));
   EXPECT_NE(holder->Wait(), 0);
 }
 

@@ -94,7 +94,9 @@ class ClustersTest(unittest.TestCase):
         # The node joins a recreated cluster, while the old cluster still runs.
         new = self.cluster("new")
         new.ctl("member", "add", own.entries("2"))
-        until(lambda: self.lookup(port, expected)[0] == 412)
+        with contextlib.suppress(ConnectionError):  # The change ends open requests.
+            until(lambda: self.lookup(port, expected)[0] == 412)
+        self.assertEqual(self.lookup(port, expected)[0], 412)
         self.assertEqual(self.lookup(port, {})[2], "new")
 
     def test_python_skips_the_address_of_another_cluster(self) -> None:
@@ -132,7 +134,7 @@ class ClustersTest(unittest.TestCase):
         cluster.start("1")
         until(lambda: not lock)
         self.assert_fails(after, "the cluster was recreated")
-        self.assert_fails(holder, "the session is over")
+        self.assert_fails(holder, "session_expired")
         self.assert_fails(locker, "was lost")
         self.fill(cluster, "new")
         while next(changes).registration.value != "new":
