@@ -220,24 +220,22 @@ NodeConfig MakeNodeConfig(const ReplicaOptions& options,
                           const ReplicaFounding& founding) {
   const raft::storage::Identity& identity = recovered.identity;
   return NodeConfig{
-      .raft = raft::Config{.self = identity.node,
-                           .members = MembersAtFirst(options, identity,
-                                                     founding.voters()),
-                           .heartbeat = options.heartbeat,
-                           .election = options.election,
-                           .seed = options.seed,
-                           .boot = options.boot,
-                           .limits = options.raft_limits,
-                           .versions = options.versions,
-                           .founded = founding.may_stand(),
-                           .behavior = options.behavior},
+      .raft = {.self = identity.node,
+               .members = MembersAtFirst(options, identity, founding.voters()),
+               .heartbeat = options.heartbeat,
+               .election = options.election,
+               .seed = options.seed,
+               .boot = options.boot,
+               .limits = options.raft_limits,
+               .versions = options.versions,
+               .founded = founding.may_stand(),
+               .behavior = options.behavior},
       .cluster = identity.cluster,
       .session_ttl_max = options.session_ttl_max,
       .lease_only = options.lease_only,
       .memory = options.memory,
       .wal_records = recovered.records,
-      .limits = options.limits,
-  };
+      .limits = options.limits};
 }
 
 raft::Restored RestoredFrom(raft::storage::Recovered* recovered) {

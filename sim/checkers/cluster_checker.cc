@@ -293,10 +293,8 @@ void ClusterChecker::OnEvent(uint32_t node, std::optional<Term> leads_in,
     deposed_answers_.OnRequest(node, *received);
     watches_.OnRequest(node, *received);
   } else if (const auto* closed = std::get_if<registry::ClientClosed>(&event)) {
-    // With `lease_only`, no evidence justifies the end of a session as closed.
-    if (closed->ended && !stepped.lease_only()) {
-      grace_.OnEnded(node, closed->connection);
-    }
+    const bool counts = closed->ended && !stepped.lease_only();
+    if (counts) grace_.OnEnded(node, closed->connection);
     watches_.OnClosed(node, closed->connection);
   } else if (const auto* peer = std::get_if<registry::PeerLife>(&event)) {
     if (peer->ended && !stepped.lease_only()) {

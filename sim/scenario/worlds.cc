@@ -275,7 +275,9 @@ Scenario DrawProxies(const SeedOptions& options) {
   scenario.config.program_links = true;
   DrawSmallMembers(&draws, &scenario.config.bounds.node);
   const bool http = options.seed % 3 == 1;
-  Expand({.http_clients = http ? 2U : 0U,
+  // Beside more programs, HTTP clients would rarely get a name.
+  Expand({.programs = http ? 1U : 3U,
+          .http_clients = http ? 4U : 0U,
           .embedded_members = draws.Chance(500'000),
           .actors = options.seed % 3 == 2},
          &scenario);

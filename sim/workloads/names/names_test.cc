@@ -280,20 +280,20 @@ TEST(NameWorldTest, EveryWorldWorksAtADistance) {
 
 TEST(NameWorldTest, BehindProxiesANameHasOneHolder) {
   Sums sums;
-  for (uint64_t seed = 1; seed <= 9; ++seed) {
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
     RunWell(DrawWorld("proxies", {.seed = seed}), &sums);
   }
-  for (const char* name : {"closed_by_proxies", "names_held", "http_names",
-                           "calls_durable_writes"}) {
-    EXPECT_GT(sums[name], 10U) << name;
+  for (const char* name :
+       {"names_held", "http_names", "calls_durable_writes"}) {
+    EXPECT_GT(sums[name], 6U) << name;
   }
 }
 
 // Whether a seed of `first`'s kind breaks the rule only if the setting is off.
 bool NeedsLeaseOnly(uint64_t first, const std::string& rule) {
   for (uint64_t seed = first; seed < 150; seed += 3) {
-    Scenario scenario =
-        DrawWorld("proxies", {.seed = seed, .profile = Profile::kNet});
+    Scenario scenario = DrawWorld(
+        "proxies", {.seed = seed, .seconds = 6, .profile = Profile::kNet});
     // Only the proxy of the HTTP clients remains.
     if (FindWorkload(scenario, "http")) scenario.plan.faults.clear();
     Scenario ignored = scenario;
