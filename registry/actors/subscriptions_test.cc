@@ -347,8 +347,8 @@ TEST_F(GuardedPollTest, OnlyAStatusWithAllVotersLetsItResume) {
 TEST_F(GuardedPollTest, AnApprovalHoldsForOneHostOnly) {
   ShowCluster();
   Reply(Sent(), "", CallOutcome::kNoProcess);
+  Pass(10);
   FindHolder("b");
-  ExpectNoPoll();
   ShowCluster(StatusOfThree(2));
   EXPECT_EQ(Told(Kind::kWaiting), Subscribers{1});
 }

@@ -213,9 +213,9 @@ TEST_F(WatchedRead, TheDefaultLimitCausesNoWait) {
 
 TEST_F(WatchedRead, OnlyHostsThatSayTheyHaveNoNodeAreTriedWithoutAVoter) {
   scenario.config.nodes = 3;
-  LoseAFollower();
   for (const bool says : {true, false}) {
     SCOPED_TRACE(says);
+    LoseAFollower();
     hosts.assign(3, {.reads = {"get"}, .lists_without_node = says});
     Run(4'000, [this] { Kill(host_); });
     EXPECT_EQ(HasWaitedForAVoter(), !says);
