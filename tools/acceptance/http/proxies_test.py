@@ -173,7 +173,7 @@ class Promises:
         own = Cluster(REGISTRYD, REGISTRYCTL, "name_release = lease\n", size=1)
         self.addCleanup(own.close)
         until(lambda: own.ask("PUT", "registries/names?kind=unique")[0] == 200)
-        until(lambda: own.metrics("1").get("raregistry_name_release_lease") == 1)
+        until(lambda: own.metrics("1").get("name_release_lease") == 1)
         proxy = self.proxy([own.http["1"]] * 3)
         link = proxy.send("PUT", f"{self.path}?hold&ttl=3s")
         self.addCleanup(link.close)
