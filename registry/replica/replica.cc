@@ -10,7 +10,7 @@
 #include "raft/storage/format/identity.h"
 #include "registry/node/kept_log.h"
 #include "registry/protocol/counters.h"
-#include "registry/replica/traced_limits.h"
+#include "registry/replica/trace_header.h"
 
 namespace raregistry::registry {
 namespace {
@@ -135,69 +135,14 @@ absl::Status CheckIdentity(const ReplicaOptions& options,
   return absl::OkStatus();
 }
 
-void TellMembers(const std::vector<MemberStatus>& members,
-                 google::protobuf::RepeatedPtrField<wire::Member>* told) {
-  for (const MemberStatus& member : members) {
-    wire::Member* added = told->Add();
-    added->set_slot(member.node.slot);
-    added->set_incarnation(member.node.incarnation);
-    added->set_peer_address(member.peer_address);
-    added->set_client_address(member.client_address);
-  }
-}
-
 // Before the recovered log is moved into the node.
 TraceWriter BeginTrace(const ReplicaOptions& options, const Ports& ports,
                        const BootState& boot, raft::Time now) {
   TraceWriter trace(ports.trace);
   if (ports.trace == nullptr) return trace;
   const raft::storage::Recovered& recovered = boot.opened.recovered;
-  wire::TraceHeader header;
-  header.set_cluster(recovered.identity.cluster.value());
-  header.mutable_node()->set_slot(recovered.identity.node.slot);
-  header.mutable_node()->set_incarnation(recovered.identity.node.incarnation);
-  if (!recovered.identity.initial_voters.empty()) {
-    TellMembers(options.members, header.mutable_members());
-  }
-  TellMembers(options.listed, header.mutable_listed());
-  header.set_heartbeat(options.heartbeat.value());
-  header.set_election(options.election.value());
-  header.set_session_ttl_max(options.session_ttl_max.value());
-  header.set_lease_only(options.lease_only);
-  header.set_seed(options.seed);
-  header.set_boot(options.boot);
-  header.set_room_retry(options.room_retry.value());
-  header.set_short_of_room(recovered.short_of_room);
-  header.set_wal_records(recovered.records);
-  header.set_segment_bytes(options.storage.segment_bytes);
-  header.set_block_bytes(options.storage.block_bytes);
-  header.set_clients_max(options.clients_max);
-  header.set_clients_max_text(options.clients_max_text);
-  header.set_life(options.life);
-  header.set_peer_queue_bytes_max(options.peer_queue_bytes_max);
-  header.set_client_queue_bytes_max(options.client_queue_bytes_max);
-  header.set_all_client_queues_bytes_max(options.all_client_queues_bytes_max);
-  header.set_dial_backoff_min(options.dial_backoff_min.value());
-  header.set_dial_backoff_max(options.dial_backoff_max.value());
-  header.set_handshake(options.handshake.value());
-  header.set_frame_timeout(options.frame_timeout.value());
-  TellLimits(options, header.mutable_limits());
-  header.set_memory(options.memory);
-  header.set_founding_wait(options.founding_wait.value());
-  header.set_release(options.release);
-  header.set_behavior(static_cast<uint32_t>(options.behavior.release()));
-  header.set_peer_address(options.peer_address);
-  header.set_understands(options.versions.understands.value());
-  header.set_allows(options.versions.allows.value());
-  header.set_directory_version(recovered.identity.version.value());
-  header.set_disk(raft::storage::EncodeDiskRecord(recovered.disk));
-  for (const raft::NodeId node : options.absent) {
-    raft::wire::NodeId* absent = header.add_absent();
-    absent->set_slot(node.slot);
-    absent->set_incarnation(node.incarnation);
-  }
-  header.set_now(now.micros());
-  trace.Begin(std::move(header), recovered, boot.state_bytes.size());
+  trace.Begin(MakeTraceHeader(options, recovered, now), recovered,
+              boot.state_bytes.size());
   trace.State(boot.state_bytes);
   return trace;
 }

@@ -19,16 +19,6 @@ using raft::Describe;
 using raft::Index;
 using raft::Term;
 
-namespace {
-
-// An answer to a read that an earlier life of the node asked for.
-bool IsOfEarlierLife(const raft::Message& message, const raft::Raft& raft) {
-  const auto* reply = std::get_if<raft::ReadIndexReply>(&message);
-  return reply != nullptr && reply->boot != raft.config().boot;
-}
-
-}  // namespace
-
 ClusterChecker::ClusterChecker(uint32_t nodes, Violations* violations,
                                ApplyWitness* witness)
     : violations_(violations),
@@ -168,7 +158,8 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
     }
   }
   const size_t reads_forwarded = raft.reads_forwarded();
-  if (receive != nullptr && IsOfEarlierLife(receive->message, raft) &&
+  if (receive != nullptr &&
+      IsOfEarlierLife(receive->message, raft.config().boot) &&
       raft::TermOf(receive->message) <= view.before.term) {
     violations_->Judged("earlier_life_answers_nothing");
     if (reads_forwarded != view.reads_forwarded) {

@@ -106,4 +106,9 @@ std::string WhyNotOfItsLog(const raft::Message& message,
   return "";
 }
 
+bool IsOfEarlierLife(const raft::Message& message, uint64_t boot) {
+  const auto* reply = std::get_if<raft::ReadIndexReply>(&message);
+  return reply != nullptr && reply->boot != boot;
+}
+
 }  // namespace raregistry::sim

@@ -46,6 +46,9 @@ struct Speaker {
 std::string WhyNotOfItsLog(const raft::Message& message,
                            const Speaker& speaker);
 
+// Whether the message responds to a read from before the node's boot `boot`.
+bool IsOfEarlierLife(const raft::Message& message, uint64_t boot);
+
 }  // namespace raregistry::sim
 
 #endif  // RAREGISTRY_SIM_CHECKERS_LOG_MESSAGE_CHECKERS_H_
