@@ -99,7 +99,7 @@ TEST(MetricsPageTest, EveryMetricHasAHelpText) {
   const std::string page = PageOfFullyConfiguredNode();
   for (const auto& metric : ExportedMetrics()) {
     EXPECT_THAT(page,
-                testing::ContainsRegex("# HELP " + metric.first + " [A-Z]"))
+                testing::ContainsRegex("# HELP " + metric.first + " [A-Z0-9]"))
         << "add the metric to metric_help.cc";
   }
 }

@@ -216,7 +216,13 @@ def other_cluster(exchange: Exchange, response: Response, address: str) -> Error
     refused = exchange.misdirected and response.status in (412, 503)
     harmless = refused and not _may_be_repeated(request, response)
     failure = OutcomeUnknown if request.writes and not harmless else Unavailable
-    return failure(f"{address} belongs to another cluster: check the endpoints")
+    advice = "check the endpoints, or restart this program to use that cluster"
+    if response.ids.cluster == exchange.expected.cluster:
+        advice = (
+            "if the cluster was recreated or restored, calls resume after the old"
+            " cluster has failed to respond for a lease; otherwise check the endpoints"
+        )
+    return failure(f"{address} belongs to another cluster: {advice}")
 
 
 def _may_be_repeated(request: Request, response: Response) -> bool:
