@@ -99,6 +99,13 @@ class OutcomeTest(unittest.TestCase):
             exchange.on_response(Response(status, b"{}", ids=ClusterIds(2, 2)))
             self.assertIs(type(other_cluster(exchange, exchange.result, "a")), error)
 
+    def test_the_advice_depends_on_the_id_that_differs(self):
+        for cluster, advice in ((1, "recreated or restored"), (2, "restart this")):
+            exchange = Exchange(0, GET, 0, Signal())
+            exchange.expected = ClusterIds(1, 1)
+            response = Response(412, b"{}", ids=ClusterIds(cluster, 2))
+            self.assertIn(advice, str(other_cluster(exchange, response, "a")))
+
     def test_only_a_sent_write_is_unknown(self):
         for result in (
             Unavailable("reset"),
