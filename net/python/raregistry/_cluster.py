@@ -5,7 +5,8 @@ another cluster ID. Another founding ID can mean that the cluster was recreated,
 also that an address leads to the wrong machine, where a lock would get a second holder.
 The client therefore moves only if every address has another founding ID, or if its own
 cluster has not responded at any address for a whole lease. A single address may be a
-load balancer with one wrong node, so there only the silence counts.
+load balancer with one wrong node, and a long poll looks like silence. There the client
+needs both the silence and many refusals in a row.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from raregistry._requests import ClusterIds, Exchange, Request, Response
 from raregistry._tasks import NEVER, Scheduler
 
 _SILENCE_WITHOUT_LEASE = 10.0  # replaces the lease, as in the C++ client
+REFUSALS_MAX = 16  # in a row by another cluster, each over a new connection
 
 
 class OwnCluster:
@@ -35,6 +37,7 @@ class OwnCluster:
         self._lost_sessions: dict[str, int] = {}  # their generations, by name
         self._first_miss = NEVER  # since the cluster's latest response
         self._last_miss = -NEVER
+        self._had_lease = False  # at the first miss
         # The addresses that have failed recently, and those with another founding ID.
         self._missed: set[int] = set()
         self._recreated: set[int] = set()
@@ -69,7 +72,8 @@ class OwnCluster:
                 self._first_miss = NEVER
             self._missed.clear()
             self._recreated.clear()
-        self._first_miss = min(self._first_miss, now)
+        if self._first_miss == NEVER:
+            self._first_miss, self._had_lease = now, self.has_lease()
         self._last_miss = now
         self._missed.add(exchange.node)
 
@@ -89,7 +93,8 @@ class OwnCluster:
             return False
         self.on_miss(exchange)
         self._recreated.add(exchange.node)
-        if not self._is_replaced():
+        too_few = self._addresses == 1 and exchange.refusals < REFUSALS_MAX
+        if too_few or not self._is_replaced():
             exchange.inconclusive = self._addresses == 1
             return False
         self._former.append(own)
@@ -100,7 +105,7 @@ class OwnCluster:
 
     def _is_replaced(self) -> bool:
         patience = self._lease
-        if not self.has_lease():
+        if not (self._had_lease or self.has_lease()):
             patience = min(patience, _SILENCE_WITHOUT_LEASE)
         if self._clock.now >= self._first_miss + patience:
             return len(self._missed) == self._addresses

@@ -13,7 +13,7 @@ from typing import Callable, Optional, Union
 
 from raregistry._answers import Error, Lost, OutcomeUnknown, Unavailable
 from raregistry._answers import unknown_outcome
-from raregistry._cluster import OwnCluster
+from raregistry._cluster import REFUSALS_MAX, OwnCluster
 from raregistry._requests import PROBE, Abort, Effect, Exchange, Reply, Request
 from raregistry._requests import Response, Send, classify, other_cluster
 from raregistry._tasks import NEVER, Gate, Scheduler, Signal, Steps, Task, Ticket, Wait
@@ -28,7 +28,6 @@ _ATTEMPTS_OPEN_MAX = 3
 _RENEWALS_OPEN_MAX = 8  # their attempts follow each other more closely
 _SHORT_POLLS_PER_SECOND = 200
 _HOST_CRASHES_MAX = 3  # the default of the nodes
-_REFUSALS_MAX = 16  # in a row by another cluster, each over a new connection
 _NOT_RELAYED = "this node did not relay the call: "
 
 
@@ -351,6 +350,7 @@ class _Retries:
         ):
             self._abandon(self._open.pop(0))
         self._open.append(nodes.start(nodes.current, self._build(), self._signal))
+        self._open[-1].refusals = self._refusals
         if self._in_window and not self._open[-1].request.stream:
             nodes.window.add(self._open[-1])
         return self._open[-1]
@@ -404,9 +404,9 @@ class _Retries:
         if self._is_final(exchange.request, error):
             raise unknown_outcome(error) if self._doubtful else error
         self._refusals = self._refusals + 1 if exchange.inconclusive else 0
-        if 0 < self._refusals < _REFUSALS_MAX:
+        if 0 < self._refusals < REFUSALS_MAX:
             return  # The next attempt follows without a pause.
-        if self._refusals == _REFUSALS_MAX:
+        if self._refusals == REFUSALS_MAX:
             self._nodes.cluster.on_doubt()
         self._failures += 1
         rounds, rest = divmod(self._failures, len(self._nodes.addresses))

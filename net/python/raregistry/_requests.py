@@ -70,6 +70,7 @@ class Exchange:
         self.started = now
         self.signal = signal
         self.expected = ClusterIds()  # a node of another cluster refuses the request
+        self.refusals = 0  # of this request by another cluster, just before
         self.inconclusive = False  # only more attempts can show whose address this is
         self.sent = False
         self.result: Union[None, Response, Error] = None

@@ -224,6 +224,22 @@ class ScheduleTest(unittest.TestCase):
             world.run(1.5)
             self.assertFalse(lock.valid(world.now))
 
+    def test_rare_refusals_during_a_long_poll_move_nobody(self):
+        for seed in range(20):
+            world = World(seed, 4)
+            client = Client(world, "client", nodes=1)
+            self.look_up(client)
+            world.run(1)
+            own = client.machine.nodes.cluster.ids
+            world.balanced, world.foreign[1] = True, ClusterModel(4, ClusterIds(1, 2))
+            watch = _operations.Watch({"registry": "r", "prefix": "quiet"})
+            call = Call(lambda m, w=watch: w.fill(m.nodes), lambda *_: None)
+            client.do(lambda: client.machine.start(call))
+            world.run(LEASE + 1)
+            self.look_up(client)
+            world.run(1)
+            self.assertEqual(client.machine.nodes.cluster.ids, own, seed)
+
     def test_one_address_moves_a_client_only_after_a_lease(self):
         """A balancer may choose its wrong node for a while."""
         for seconds, moves in ((LEASE - 1, False), (2 * LEASE, True)):
