@@ -29,6 +29,7 @@ class OwnCluster:
         # The only address keeps leading to another cluster, which may be recreated.
         self.on_doubt: Callable[[], None] = lambda: None
         self.has_lease: Callable[[], bool] = lambda: False
+        self.refusals = 0  # of a request that ran out of time; the next one continues
         self._clock = clock
         self._addresses = addresses
         self._lease = lease
@@ -112,6 +113,7 @@ class OwnCluster:
         return len(self._recreated) == self._addresses > 1
 
     def _end_silence(self) -> None:
+        self.refusals = 0
         self._first_miss = NEVER
         self._missed.clear()
         self._recreated.clear()

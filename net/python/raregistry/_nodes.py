@@ -286,7 +286,7 @@ class _Retries:
         self._signal = Signal()
         self._open: list[Exchange] = []
         self._failures = 0
-        self._refusals = 0
+        self._refusals, nodes.cluster.refusals = nodes.cluster.refusals, 0
         self._not_before = -NEVER
         self._error: Optional[Error] = None
         self._doubtful = False
@@ -310,6 +310,11 @@ class _Retries:
                 if self._clock.now >= self._next_attempt():
                     self._attempt()
         finally:
+            # A cancelled long poll may have reached the client's own cluster.
+            polls = any(one.request.wait for one in self._open)
+            if 0 < self._refusals <= REFUSALS_MAX and not polls:
+                cluster = self._nodes.cluster
+                cluster.refusals = max(cluster.refusals, self._refusals)
             for exchange in self._open:
                 self._abandon(exchange)
 
@@ -383,6 +388,7 @@ class _Retries:
         return None
 
     def _decided(self, reply: Reply) -> Reply:
+        self._refusals = 0
         if reply.exchange.request is not PROBE:
             self._nodes.progress = self._clock.now
             if self._nodes.window.slow:  # the link made it late, and not the node

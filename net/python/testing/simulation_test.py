@@ -240,6 +240,18 @@ class ScheduleTest(unittest.TestCase):
             world.run(1)
             self.assertEqual(client.machine.nodes.cluster.ids, own, seed)
 
+    def test_a_distant_client_counts_refusals_across_its_requests(self):
+        world = World(0, 4)
+        world._latency = lambda: 0.15
+        client = Client(world, "client", nodes=1)
+        self.look_up(client)
+        world.run(1)
+        world.recreate([client])
+        for _ in range(int(4 * LEASE / TIMEOUT)):
+            self.look_up(client)
+            world.run(TIMEOUT)
+        self.assertEqual(client.machine.nodes.cluster.generation, 1)
+
     def test_one_address_moves_a_client_only_after_a_lease(self):
         """A balancer may choose its wrong node for a while."""
         for seconds, moves in ((LEASE - 1, False), (2 * LEASE, True)):
