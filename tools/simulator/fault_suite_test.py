@@ -74,7 +74,9 @@ class FaultTest(SimulateCase):
         examples = re.findall(r"(?m)^  (at .*)", self.simulate("--list_faults"))
         self.assertGreater(len(examples), 40)
         for line in examples:
-            output = self.scenario(f"workload writer\n{line}", "--strict")
+            # By default, a restarting proxy does end a living client's session.
+            config = "config lease_only=yes\n" if "ProxyRestart" in line else ""
+            output = self.scenario(f"{config}workload writer\n{line}", "--strict")
             self.assertIn("1 of 1 struck", output, line)
 
     def test_a_missed_fault_is_reported_and_fails_the_test_rule(self):
