@@ -67,11 +67,12 @@ uint64_t ActorCalls::StartPoll(StartMessage&& start, uint64_t digest,
   Call& call = calls_.at(number);
   call.digest = digest;
   call.renews = renews;
-  call.crashes = crashes;
+  const bool has_suspect = crashes.suspect != SessionId();
+  call.crashes = std::move(crashes);
   const RouteId id = call.route;
   Route& route = routes_.at(id);
-  route.cut_off |= crashes.suspect != SessionId();
-  if (crashes.suspect != SessionId() && route.phase == Phase::kLocated) {
+  route.cut_off |= has_suspect;
+  if (has_suspect && route.phase == Phase::kLocated) {
     CountCrashes(&route, route.at.process.session, env);
   }
   Pump(id, env);
@@ -135,7 +136,8 @@ uint64_t ActorCalls::Add(StartMessage&& start, Env* env) {
 
 void ActorCalls::Report(MessageDone done, Crashes crashes, Env* env) {
   if (!polls()) return env->Emit(std::move(done));
-  poll_results_.push_back({.done = std::move(done), .crashes = crashes});
+  poll_results_.push_back(
+      {.done = std::move(done), .crashes = std::move(crashes)});
 }
 
 void ActorCalls::SetDeadline(uint64_t number, raft::Time deadline) {

@@ -361,8 +361,9 @@ HttpResponse Problem(int status, std::string_view error,
   HttpResponse response{.status = status, .type = "application/problem+json"};
   response.body = json.Take() + "\n";
   response.headers.emplace_back("Raregistry-Error", std::string(error));
-  if (status == 401)
+  if (status == 401) {
     response.headers.emplace_back("WWW-Authenticate", "Bearer");
+  }
   if (status == 503) response.headers.emplace_back("Retry-After", "1");
   return response;
 }
