@@ -81,7 +81,7 @@ class ActorCalls {
   bool IsRetrying(uint64_t poll) const {
     return calls_.contains(poll) && !calls_.at(poll).renews;
   }
-  // Whether the poll's host has died or may have died, and the poll goes on.
+  // Whether an unfinished poll has lost its host to a known or suspected crash.
   bool HasLostHost(uint64_t poll) const;
   // Ignores a poll that has finished.
   void AbandonPoll(uint64_t number, Env* env);

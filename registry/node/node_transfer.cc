@@ -12,8 +12,8 @@
 namespace raregistry::registry {
 namespace {
 
-// The leader tries for one election timeout. A target that was asked in time is
-// elected within another, or else whoever times out.
+// The leader tries for one election timeout. Within a second one, the target is
+// elected if it was told in time. Otherwise another voter may win an election.
 raft::Duration TimeForTransfer(const raft::Raft& raft) {
   return raft::Duration(3 * raft.config().election.value() +
                         raft.TimeOfSyncs(5).value());

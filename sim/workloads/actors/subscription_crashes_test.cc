@@ -223,7 +223,7 @@ TEST_F(WatchedRead, OnlyHostsThatSayTheyHaveNoNodeAreTriedWithoutAVoter) {
   }
 }
 
-// An HTTP client subscribes anew if its node has died with the host.
+// An HTTP client subscribes again if its node has died with the host.
 TEST_F(WatchedRead, ANewSubscriptionWaitsOnlyIfItFollowsACrash) {
   restart_ms = kNeverMs;
   subscribe_ms_ = 4'000;
