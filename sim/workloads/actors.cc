@@ -105,15 +105,19 @@ class ActorsWorkload : public ProgramWorkload {
 
  private:
   bool MajorityNeedsAll(uint32_t leader) const {
+    const raft::Raft& raft = cluster_->replica(leader)->node().raft();
+    const std::vector<raft::NodeId> stalled = raft.StalledMembers();
     size_t voters = 0;
-    size_t down = 0;
-    for (const raft::Member& member :
-         cluster_->replica(leader)->node().raft().members().members) {
+    size_t missing = 0;
+    for (const raft::Member& member : raft.members().members) {
       if (member.after != raft::Standing::kVoter) continue;
       ++voters;
-      down += cluster_->up(member.node.slot - 1) ? 0 : 1;
+      if (!cluster_->up(member.node.slot - 1) ||
+          std::ranges::count(stalled, member.node) > 0) {
+        ++missing;
+      }
     }
-    return registry::MajorityNeedsAll(voters, down);
+    return registry::MajorityNeedsAll(voters, missing);
   }
   void CountInterrupted() {
     if (round_trip_us_ == 0) return;
