@@ -407,9 +407,11 @@ class _Retries:
         if error.name or self._error is None or not self._error.name:
             self._error = error
         self._doubtful |= isinstance(error, OutcomeUnknown)
+        if not exchange.inconclusive:
+            self._refusals = 0
         if self._is_final(exchange.request, error):
             raise unknown_outcome(error) if self._doubtful else error
-        self._refusals = self._refusals + 1 if exchange.inconclusive else 0
+        self._refusals += exchange.inconclusive
         if 0 < self._refusals < REFUSALS_MAX:
             return  # The next attempt follows without a pause.
         if self._refusals == REFUSALS_MAX:

@@ -10,7 +10,7 @@ from raregistry import _holds, _nodes, _operations, _sessions
 from raregistry._cluster import OwnCluster
 from raregistry._holds import Hold, Holds
 from raregistry._machine import Call
-from raregistry._requests import ClusterIds, lookup_request, value_request
+from raregistry._requests import ClusterIds, Request, lookup_request, value_request
 from raregistry._sessions import Session, Sessions
 from simulation import PROFILES, Profile, Simulation, Violation, sweep
 from world import LEASE, TIMEOUT, Client, World
@@ -251,6 +251,52 @@ class ScheduleTest(unittest.TestCase):
             self.look_up(client)
             world.run(TIMEOUT)
         self.assertEqual(client.machine.nodes.cluster.generation, 1)
+
+    def test_a_watch_that_is_read_with_a_timeout_moves_to_a_recreated_cluster(self):
+        world = World(0, 4)
+        world._latency = lambda: 0.15
+        client = Client(world, "client", nodes=1)
+        watch = _operations.Watch({"registry": "r", "prefix": "q"})
+
+        def read_for(seconds):
+            call = Call(lambda m: watch.fill(m.nodes), lambda *_: None)
+            client.do(lambda: client.machine.start(call))
+            world.run(seconds)
+            client.do(lambda: client.machine.cancel(call))
+
+        read_for(3)
+        world.recreate([client])
+        for _ in range(int(4 * LEASE)):
+            read_for(1)
+        self.assertEqual(client.machine.nodes.cluster.generation, 1)
+
+    def test_a_final_error_of_the_own_cluster_ends_a_row_of_refusals(self):
+        class NoHosts(World):
+            def _arrive(self, link):
+                if link.exchange.request.path == "/v1/call" and not link.cluster:
+                    link.cluster = self.cluster
+                    return self._respond(link, problem(503, "unavailable"))
+                return super()._arrive(link)
+
+        world = NoHosts(0, 4)
+        client = Client(world, "client", nodes=1)
+        hold = self.start(client, "a")
+        world.run(1)
+        world.balanced, world.foreign[1] = True, ClusterModel(4, ClusterIds(1, 2))
+
+        def request(*_):
+            return Request("POST", "/v1/call", {"registry": "t", "key": "k"})
+
+        def relay(machine):
+            return machine.nodes.relay(request(), request, world.now + TIMEOUT)
+
+        errors = []
+        for count in range(200):
+            call = Call(relay, lambda _, error: errors.append(error))
+            client.do(lambda call=call: client.machine.start(call))
+            while len(errors) == count:
+                world.run(0.002)
+        self.assertTrue(hold.valid(world.now))
 
     def test_one_address_moves_a_client_only_after_a_lease(self):
         """A balancer may choose its wrong node for a while."""
