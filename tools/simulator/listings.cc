@@ -152,7 +152,8 @@ constexpr std::pair<std::string_view, const char*> kFaultExamples[] = {
      "are refused instead of silent."},
     {"ProxyRestart client=0 length=1s",
      "A proxy closes and refuses the connections of the living client. The "
-     "bits of `spared` select connections that stay open."},
+     "bits of `spared` select connections that stay open. Unless the "
+     "scenario has `config lease_only=yes`, the client can lose its names."},
     {"ClientHop client=0 gap=100ms length=1s",
      "The client's connections break at intervals of `gap`."},
     {"ClientClock client=0 ahead=1s wild_ppm=50% length=1s",
