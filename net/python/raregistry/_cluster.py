@@ -48,11 +48,6 @@ class OwnCluster:
         """How often the client has moved to a recreated cluster."""
         return len(self._former)
 
-    @property
-    def in_doubt(self) -> bool:
-        """Whether a recreated cluster has responded since this cluster last did."""
-        return bool(self._recreated)
-
     def lose_session(self, name: str) -> None:
         """The session belongs to the cluster that was just replaced."""
         self._lost_sessions.setdefault(name, self.generation - 1)

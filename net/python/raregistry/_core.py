@@ -26,6 +26,7 @@ from raregistry._requests import Parameters, Reply, Request
 from raregistry._requests import lookup_request, value_request
 from raregistry._runner import Runner, now
 from raregistry._tasks import NEVER, Steps
+from raregistry._watch_reader import WatchReader
 
 T = TypeVar("T")
 _SWITCHED_OFF = ("", "0", "false", "no", "off")
@@ -321,7 +322,7 @@ class WatchCore:
     def __init__(self, runner: Runner, watch: _operations.Watch) -> None:
         self.runner = runner
         self.unread = watch.unread
-        self.fill = Operation(lambda machine: watch.fill(machine.nodes))
+        self.fill = Operation(WatchReader(watch).fill)
         self._closings = runner.closings
 
     @property

@@ -217,8 +217,7 @@ class Watch:
 
     def _follow(self, nodes: Nodes, after: int) -> Steps[Sequence[Change]]:
         # Only a request that does not wait shows promptly that an outage has ended.
-        is_outage = self._outages.stale or nodes.cluster.in_doubt
-        end = nodes.scheduler.now if is_outage else NEVER
+        end = nodes.scheduler.now if self._outages.stale else NEVER
         reply = yield from nodes.poll(lambda left: self._request(after, left), end)
         if self._generation != nodes.cluster.generation:
             self._warn("a watch lists its names again: the cluster was recreated")

@@ -12,6 +12,7 @@ from raregistry._holds import Hold, Holds
 from raregistry._machine import Call
 from raregistry._requests import ClusterIds, Request, lookup_request, value_request
 from raregistry._sessions import Session, Sessions
+from raregistry._watch_reader import WatchReader
 from simulation import PROFILES, Profile, Simulation, Violation, sweep
 from world import LEASE, TIMEOUT, Client, World
 
@@ -252,23 +253,47 @@ class ScheduleTest(unittest.TestCase):
             world.run(TIMEOUT)
         self.assertEqual(client.machine.nodes.cluster.generation, 1)
 
-    def test_a_watch_that_is_read_with_a_timeout_moves_to_a_recreated_cluster(self):
+    def read_watch(self, world, client, timeout):
+        """Returns a function that reads a quiet watch, and cancels each read."""
+        reader = WatchReader(_operations.Watch({"registry": "r", "prefix": "quiet"}))
+
+        def read_for(seconds):
+            for _ in range(round(seconds / timeout)):
+                call = Call(reader.fill, lambda *_: None)
+                client.do(lambda call=call: client.machine.start(call))
+                world.run(timeout)
+                client.do(lambda call=call: client.machine.cancel(call))
+
+        read_for(3)
+        return read_for
+
+    def test_canceled_reads_of_a_watch_move_it_to_a_recreated_cluster(self):
         world = World(0, 4)
         world._latency = lambda: 0.15
         client = Client(world, "client", nodes=1)
-        watch = _operations.Watch({"registry": "r", "prefix": "q"})
-
-        def read_for(seconds):
-            call = Call(lambda m: watch.fill(m.nodes), lambda *_: None)
-            client.do(lambda: client.machine.start(call))
-            world.run(seconds)
-            client.do(lambda: client.machine.cancel(call))
-
-        read_for(3)
+        read_for = self.read_watch(world, client, timeout=1)
         world.recreate([client])
-        for _ in range(int(4 * LEASE)):
-            read_for(1)
+        read_for(4 * LEASE)
         self.assertEqual(client.machine.nodes.cluster.generation, 1)
+
+    def test_canceled_reads_of_a_watch_keep_it_with_its_living_cluster(self):
+        world = World(0, 4)
+        client = Client(world, "client", nodes=1)
+        read_for = self.read_watch(world, client, timeout=0.1)
+        world.balanced, world.foreign[1] = True, ClusterModel(4, ClusterIds(1, 2))
+        read_for(10 * LEASE)
+        self.assertEqual(client.machine.nodes.cluster.generation, 0)
+
+    def test_canceled_reads_of_a_watch_leave_a_frozen_node_and_then_end(self):
+        world = World(0, 4)
+        client = Client(world, "client")
+        read_for = self.read_watch(world, client, timeout=0.5)
+        frozen = client.machine.nodes.current
+        world.frozen_until[frozen] = math.inf
+        read_for(LEASE)
+        self.assertNotEqual(client.machine.nodes.current, frozen)
+        world.run(2 * LEASE)
+        self.assertTrue(client.machine.idle)
 
     def test_a_final_error_of_the_own_cluster_ends_a_row_of_refusals(self):
         class NoHosts(World):

@@ -1,0 +1,54 @@
+"""Reads a watch for a caller that may cancel its reads. This module does no I/O."""
+
+from __future__ import annotations
+
+from typing import Optional
+
+from raregistry._machine import Call, Machine
+from raregistry._operations import Watch
+from raregistry._tasks import NEVER, Signal, Steps, Wait
+
+_LINGER = 5.0  # how long the request of a canceled read waits for the next read
+
+
+class WatchReader:
+    """The request outlives a canceled read, and the next read takes it over.
+
+    Otherwise, with a short timeout for each read, no request would last long enough to
+    show that its node is frozen or that the cluster was recreated.
+    """
+
+    def __init__(self, watch: Watch) -> None:
+        self._watch = watch
+        self._request: Optional[Call] = None
+        self._expiry: Optional[Call] = None
+        self._finished = Signal()
+        self._error: Optional[Exception] = None
+
+    def fill(self, machine: Machine) -> Steps[None]:
+        """Waits until the watch has an unread change."""
+        if self._expiry is not None:
+            machine.cancel(self._expiry)
+        request = self._request
+        if request is None or request not in machine.calls:
+            request = Call(lambda m: self._watch.fill(m.nodes), self._on_finished)
+            self._request = request
+            machine.start(request)
+        try:
+            while request in machine.calls:
+                yield Wait(NEVER, self._finished)
+        finally:
+            if request in machine.calls:
+                self._expiry = Call(self._expire, lambda *_: None)
+                machine.start(self._expiry)
+        if self._error is not None:
+            raise self._error
+
+    def _on_finished(self, _: object, error: Optional[Exception]) -> None:
+        self._error = error
+        self._finished.notify()
+
+    def _expire(self, machine: Machine) -> Steps[None]:
+        yield from machine.scheduler.sleep(_LINGER)
+        if self._request is not None and not self._finished.waiters:
+            machine.cancel(self._request)
