@@ -295,7 +295,7 @@ class RegistryCore:
 
     def watch(self, prefix: str) -> WatchCore:
         watch = _operations.Watch(self._where(prefix=prefix), _log.warn)
-        return WatchCore(self.runner, watch)
+        return WatchCore(self._client, watch)
 
     def _where(self, **more: Union[Key, int]) -> Parameters:
         where: Parameters = {"registry": self._name}
@@ -319,10 +319,14 @@ class RegistryCore:
 class WatchCore:
     """The application's side of a `Watch`."""
 
-    def __init__(self, runner: Runner, watch: _operations.Watch) -> None:
-        self.runner = runner
+    def __init__(self, client: ClientCore, watch: _operations.Watch) -> None:
+        self._client = client  # keeps it alive, with the IDs of its cluster
+        self.runner = runner = client.runner
         self.unread = watch.unread
-        self.fill = Operation(WatchReader(watch).fill)
+        reader = WatchReader(watch)
+        self.fill = Operation(reader.fill)
+        self.close = weakref.finalize(self, runner.post, reader.stop)
+        self.close.atexit = False
         self._closings = runner.closings
 
     @property

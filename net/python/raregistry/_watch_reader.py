@@ -27,8 +27,8 @@ class WatchReader:
 
     def fill(self, machine: Machine) -> Steps[None]:
         """Waits until the watch has an unread change."""
-        if self._expiry is not None:
-            machine.cancel(self._expiry)
+        self._cancel_expiry(machine)
+        self._raise_error()
         request = self._request
         if request is None or request not in machine.calls:
             request = Call(lambda m: self._watch.fill(m.nodes), self._on_finished)
@@ -39,16 +39,34 @@ class WatchReader:
                 yield Wait(NEVER, self._finished)
         finally:
             if request in machine.calls:
+                self._cancel_expiry(machine)
                 self._expiry = Call(self._expire, lambda *_: None)
                 machine.start(self._expiry)
-        if self._error is not None:
-            raise self._error
+        self._raise_error()
+
+    def stop(self, machine: Machine) -> None:
+        """Cancels the request, unless a read is waiting for it."""
+        self._cancel_expiry(machine)
+        self._error = None
+        waiting = any(not task.cancelled for task in self._finished.waiters)
+        if self._request is not None and not waiting:
+            machine.cancel(self._request)
+            self._request = None
+
+    def _raise_error(self) -> None:
+        error, self._error = self._error, None
+        if error is not None:
+            raise error
 
     def _on_finished(self, _: object, error: Optional[Exception]) -> None:
-        self._error = error
+        self._request, self._error = None, error
         self._finished.notify()
 
     def _expire(self, machine: Machine) -> Steps[None]:
         yield from machine.scheduler.sleep(_LINGER)
-        if self._request is not None and not self._finished.waiters:
-            machine.cancel(self._request)
+        self.stop(machine)
+
+    def _cancel_expiry(self, machine: Machine) -> None:
+        if self._expiry is not None:
+            machine.cancel(self._expiry)
+            self._expiry = None

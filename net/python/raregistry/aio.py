@@ -280,6 +280,7 @@ class Changes(AsyncIterator[Change]):
 
     async def aclose(self) -> None:
         self._closed = True
+        self._core.close()
 
 
 class Subscription(AsyncIterator[AnyStr]):

@@ -295,6 +295,36 @@ class ScheduleTest(unittest.TestCase):
         world.run(2 * LEASE)
         self.assertTrue(client.machine.idle)
 
+    def test_an_error_between_two_reads_of_a_watch_reaches_the_second(self):
+        class Forbidden(World):
+            def _arrive(self, link):
+                link.cluster = self.cluster
+                self._respond(link, problem(403, "permission_denied"))
+
+        world = Forbidden(0, 4)
+        world._latency = lambda: 0.15
+        client = Client(world, "client")
+        reader = WatchReader(_operations.Watch({"registry": "r", "prefix": ""}))
+        errors = []
+        for _ in range(2):
+            call = Call(reader.fill, lambda _, error: errors.append(error.name))
+            client.do(lambda call=call: client.machine.start(call))
+            world.run(0.05)
+            client.do(lambda call=call: client.machine.cancel(call))
+            world.run(1)
+        self.assertEqual(errors, ["permission_denied"])
+
+    def test_a_stopped_watch_ends_its_request_at_once(self):
+        world = World(0, 4)
+        client = Client(world, "client")
+        reader = WatchReader(_operations.Watch({"registry": "r", "prefix": "quiet"}))
+        call = Call(reader.fill, lambda *_: None)
+        client.do(lambda: client.machine.start(call))
+        world.run(1)
+        # The runner can take both from its queue before the machine runs.
+        client.do(lambda: (client.machine.cancel(call), reader.stop(client.machine)))
+        self.assertEqual(client.machine.calls, {})
+
     def test_a_final_error_of_the_own_cluster_ends_a_row_of_refusals(self):
         class NoHosts(World):
             def _arrive(self, link):
