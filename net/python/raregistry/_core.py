@@ -325,7 +325,7 @@ class WatchCore:
         self.unread = watch.unread
         reader = WatchReader(watch)
         self.fill = Operation(reader.fill)
-        self.close = weakref.finalize(self, runner.post, reader.stop)
+        self.close = weakref.finalize(self, runner.post, reader.close)
         self.close.atexit = False
         self._closings = runner.closings
 

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import Optional
 
-from raregistry._machine import Call, Machine
+from raregistry._answers import Unavailable
+from raregistry._machine import CLOSED, Call, Machine
 from raregistry._operations import Watch
 from raregistry._tasks import NEVER, Signal, Steps, Wait
 
@@ -44,14 +45,10 @@ class WatchReader:
                 machine.start(self._expiry)
         self._raise_error()
 
-    def stop(self, machine: Machine) -> None:
-        """Cancels the request, unless a read is waiting for it."""
-        self._cancel_expiry(machine)
-        self._error = None
-        waiting = any(not task.cancelled for task in self._finished.waiters)
-        if self._request is not None and not waiting:
-            machine.cancel(self._request)
-            self._request = None
+    def close(self, machine: Machine) -> None:
+        """Cancels the request, and ends a read that is waiting or about to start."""
+        self._cancel(machine)
+        self._on_finished(None, Unavailable("the watch was closed", CLOSED))
 
     def _raise_error(self) -> None:
         error, self._error = self._error, None
@@ -64,7 +61,14 @@ class WatchReader:
 
     def _expire(self, machine: Machine) -> Steps[None]:
         yield from machine.scheduler.sleep(_LINGER)
-        self.stop(machine)
+        if not self._finished.waiters:
+            self._cancel(machine)
+
+    def _cancel(self, machine: Machine) -> None:
+        self._cancel_expiry(machine)
+        if self._request is not None:
+            machine.cancel(self._request)
+            self._request = None
 
     def _cancel_expiry(self, machine: Machine) -> None:
         if self._expiry is not None:

@@ -311,19 +311,19 @@ class ScheduleTest(unittest.TestCase):
             client.do(lambda call=call: client.machine.start(call))
             world.run(0.05)
             client.do(lambda call=call: client.machine.cancel(call))
-            world.run(1)
+            world.run(2 * LEASE)
         self.assertEqual(errors, ["permission_denied"])
 
-    def test_a_stopped_watch_ends_its_request_at_once(self):
+    def test_closing_a_watch_ends_its_request_and_its_read(self):
         world = World(0, 4)
         client = Client(world, "client")
         reader = WatchReader(_operations.Watch({"registry": "r", "prefix": "quiet"}))
-        call = Call(reader.fill, lambda *_: None)
+        errors = []
+        call = Call(reader.fill, lambda _, error: errors.append(error.name))
         client.do(lambda: client.machine.start(call))
         world.run(1)
-        # The runner can take both from its queue before the machine runs.
-        client.do(lambda: (client.machine.cancel(call), reader.stop(client.machine)))
-        self.assertEqual(client.machine.calls, {})
+        client.do(lambda: reader.close(client.machine))
+        self.assertEqual((errors, client.machine.calls), (["closed"], {}))
 
     def test_a_final_error_of_the_own_cluster_ends_a_row_of_refusals(self):
         class NoHosts(World):
