@@ -56,6 +56,7 @@ void AuditLog::Tell(const registry::Audited& what, const std::string& from,
     absl::StrAppend(&line, " registry=", Quoted(what.registry));
   }
   if (!what.key.empty()) absl::StrAppend(&line, " key=", Quoted(what.key));
+  if (what.count > 0) absl::StrAppend(&line, " count=", what.count);
   absl::StrAppend(&line, " result=", std::string(ToString(what.error)));
   if (!what.detail.empty()) {
     absl::StrAppend(&line, " detail=", Quoted(what.detail));

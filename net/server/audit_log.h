@@ -1,5 +1,5 @@
-// AuditLog writes the audit log: operations that need the `admin` or `cluster`
-// permission, and requests that were denied for lack of a permission.
+// AuditLog writes the audit log: administrative changes, and requests that were
+// denied for lack of a permission.
 #ifndef RAREGISTRY_NET_SERVER_AUDIT_LOG_H_
 #define RAREGISTRY_NET_SERVER_AUDIT_LOG_H_
 

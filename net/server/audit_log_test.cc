@@ -35,6 +35,15 @@ TEST_F(AuditLogTest, WhatClientsWroteStaysText) {
   EXPECT_TRUE(lines_[0].ends_with(" result=ok revision=812")) << lines_[0];
 }
 
+TEST_F(AuditLogTest, MergedEventsShowTheirCount) {
+  log_.Tell(
+      {.account = "a", .action = "past-apply", .registry = "t", .count = 5},
+      "n2", kNow);
+  EXPECT_EQ(lines_.at(0),
+            "audit account=a from=n2 action=past-apply registry=\"t\" count=5 "
+            "result=ok");
+}
+
 TEST_F(AuditLogTest, TheLogStaysUtf8) {
   log_.Tell({.action = "unregister", .registry = "caf\u00e9", .key = "\xff"},
             "10.0.0.5", kNow);

@@ -5,8 +5,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "registry/actors/actor_calls.h"
-#include "registry/actors/undo_holder.h"
 #include "registry/client/backoff.h"
+#include "registry/protocol/records.h"
 
 namespace raregistry::registry {
 namespace {

@@ -13,7 +13,7 @@
 #include "registry/actors/eviction.h"
 #include "registry/actors/host_entry.h"
 #include "registry/actors/placement.h"
-#include "registry/actors/undo_holder.h"
+#include "registry/protocol/records.h"
 
 namespace raregistry::registry {
 namespace {

@@ -25,6 +25,36 @@ Failure PermissionsPending() {
           .detail = std::string(kPermissionsPending)};
 }
 
+std::string AccountNameOf(const StateMachine& state,
+                          std::optional<Revision> by) {
+  const std::optional<AccountId> who =
+      by.has_value() ? state.accounts().OwnerOf(*by) : std::nullopt;
+  return who.has_value() ? state.accounts().at(*who).name : "?";
+}
+
+// A holder's saves are routine, except that two commands of registryctl write
+// records as their holders. Both need `admin`, and only `import` saves in a
+// permanent session. Returns the action, or nothing for a routine save.
+std::string_view ActionOfHolder(const StateMachine& state,
+                                const Command& command,
+                                const SaveRecord& save) {
+  if (!save.calls.empty() || save.extended()) return "";
+  const std::optional<Revision> type = state.CreatedOf(save.registry);
+  const Record* const holder =
+      type.has_value() ? state.HolderOf(*type, save.key) : nullptr;
+  if (holder == nullptr || holder->revision() != save.token) return "";
+  const bool restores = holder->value() == ValueView(kUndoHolderValue);
+  if (!restores && !state.IsPermanent(command.session)) return "";
+  const Need admin{Right::kAdmin, save.registry, KeyRange::OfKey(save.key)};
+  if (!state.WhyDenied(command.by, admin).empty()) return "";
+  return restores ? "past-apply" : "record-import";
+}
+
+bool AreOfOneKind(const Audited& a, const Audited& b) {
+  return a.connection == b.connection && a.account == b.account &&
+         a.action == b.action && a.registry == b.registry && a.error == b.error;
+}
+
 }  // namespace
 
 std::optional<Revision> AccessControl::SignatureOf(
@@ -154,32 +184,49 @@ std::optional<TakeAdminSecret> AccessControl::TakeProposal(
 
 std::string AccessControl::AccountOf(const StateMachine& state,
                                      ConnectionId connection) const {
-  const std::optional<Revision> by = SignatureOf(state, connection);
-  const std::optional<AccountId> who =
-      by.has_value() ? state.accounts().OwnerOf(*by) : std::nullopt;
-  return who.has_value() ? state.accounts().at(*who).name : "?";
+  return AccountNameOf(state, SignatureOf(state, connection));
 }
 
 void AccessControl::Audit(const StateMachine& state, ConnectionId connection,
                           Audited what) {
-  if (audited_.size() >= kAuditedMax) return;
+  const bool denied = what.error == Error::kPermissionDenied;
+  if (denied && audited_.size() >= kAuditedMax) return;
   what.connection = connection;
   if (what.account.empty()) what.account = AccountOf(state, connection);
+  if (audited_.size() >= 2 * kAuditedMax) {
+    what = {.account = "-", .action = "omitted", .count = 1};
+  }
+  if (what.count > 0 && !audited_.empty() &&
+      AreOfOneKind(audited_.back(), what)) {
+    what.count += audited_.back().count;
+    what.key.clear();
+    audited_.pop_back();
+  }
   audited_.push_back(std::move(what));
 }
 
-std::optional<Audited> AccessControl::ToAudit(const Command& command) {
+// The signature names the account, because the connection may have closed.
+std::optional<Audited> AccessControl::ToAudit(const StateMachine& state,
+                                              const Command& command) {
   Rules rules = RulesOf(command.operation);
+  const auto* save = std::get_if<SaveRecord>(&command.operation);
+  const bool by_holder = save != nullptr && save->token != Revision();
+  if (by_holder) {
+    rules.audit = {ActionOfHolder(state, command, *save), save->registry,
+                   save->key};
+  }
   if (rules.audit.action.empty()) return std::nullopt;
   const auto* end = std::get_if<EndSession>(&command.operation);
   if (end != nullptr && end->target == command.session) return std::nullopt;
   const bool of_leader = rules.permission.kind() == Permission::Kind::kLeader;
-  return Audited{.account = of_leader ? "configuration" : "",
-                 .action = rules.audit.action,
-                 .registry = std::string(rules.audit.registry),
-                 .key = std::string(rules.audit.key),
-                 .subject = std::move(rules.audit.subject),
-                 .detail = std::move(rules.audit.detail)};
+  return Audited{
+      .account = of_leader ? "configuration" : AccountNameOf(state, command.by),
+      .action = rules.audit.action,
+      .registry = std::string(rules.audit.registry),
+      .key = std::string(rules.audit.key),
+      .subject = std::move(rules.audit.subject),
+      .detail = std::move(rules.audit.detail),
+      .count = by_holder ? 1U : 0U};
 }
 
 void AccessControl::SetCaller(ConnectionId connection, const Caller& caller) {

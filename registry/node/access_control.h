@@ -65,8 +65,9 @@ class AccessControl {
                                               raft::Term term);
 
   void Audit(const StateMachine& state, ConnectionId connection, Audited what);
-  // The event to record when the command is applied, if any.
-  static std::optional<Audited> ToAudit(const Command& command);
+  // The event to record when the command is applied to `state`, if any.
+  static std::optional<Audited> ToAudit(const StateMachine& state,
+                                        const Command& command);
   std::vector<Audited> TakeAudited();
 
   template <typename F>
@@ -78,7 +79,7 @@ class AccessControl {
   std::map<ConnectionId, Caller> callers_;
   std::string admin_secret_;          // SHA-256; empty: none
   raft::Term admin_secret_proposed_;  // in this term
-  std::vector<Audited> audited_;      // at most kAuditedMax
+  std::vector<Audited> audited_;      // see kAuditedMax
 };
 
 }  // namespace raregistry::registry

@@ -5,6 +5,7 @@
 #define RAREGISTRY_REGISTRY_NODE_AUDIT_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -24,9 +25,13 @@ struct Audited {
   Error error = Error::kOk;
   std::string detail = {};
   Revision revision = {};  // 0: it is not in the Raft log
+  // If not 0, consecutive events of this kind are merged, and counted here.
+  uint64_t count = 0;
 };
 
-// The most events in one event-loop iteration. Further events are dropped.
+// From this many events in one event-loop iteration on, denials are dropped.
+// Changes get as much room again, so that a flood of denials cannot hide them.
+// Further changes are only counted.
 inline constexpr size_t kAuditedMax = 1024;
 
 }  // namespace raregistry::registry

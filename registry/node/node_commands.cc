@@ -219,19 +219,12 @@ void Node::ApplyEntry(const raft::Entry& entry, Effects* effects) {
   snapshots_.OnApplied(raft::EntryBytes(entry));
   std::optional<PendingEntry> pending = TakePending(entry);
   std::optional<Audited> audited;
-  std::string account;
   std::optional<RegistryOrigin> origin;
   if (pending.has_value()) {
     if (behavior().states_registry_kinds()) {
       origin = OriginFor(state_, pending->command);
     }
-    audited = AccessControl::ToAudit(pending->command);
-    // It may be gone afterwards.
-    if (audited.has_value()) {
-      account = audited->account.empty()
-                    ? access_.AccountOf(state_, pending->connection)
-                    : audited->account;
-    }
+    audited = AccessControl::ToAudit(state_, pending->command);
   }
   CommandReply reply =
       pending.has_value() && entry.kind == raft::EntryKind::kCommand
@@ -256,7 +249,6 @@ void Node::ApplyEntry(const raft::Entry& entry, Effects* effects) {
   if (!pending.has_value()) return;
   // What was denied Answer tells.
   if (audited.has_value() && reply.error != Error::kPermissionDenied) {
-    audited->account = std::move(account);
     audited->error = reply.error;
     if (reply.error != Error::kOk) audited->detail = reply.detail;
     audited->revision = reply.revision;
@@ -286,6 +278,11 @@ std::optional<Node::PendingEntry> Node::TakePending(const raft::Entry& entry) {
 // long. The client asks again, with the same sequence.
 void Node::AbandonPending(Effects* effects) {
   for (const PendingEntry& entry : pending_) {
+    // The next leader audits the command only if its client retries.
+    if (auto audited = AccessControl::ToAudit(state_, entry.command)) {
+      audited->error = Error::kOutcomeUnknown;
+      access_.Audit(state_, entry.connection, *std::move(audited));
+    }
     load_.Remove(entry.load);
     if (entry.connection == kSelf) continue;
     ++counters_.outcome_unknown;

@@ -29,6 +29,9 @@ inline constexpr size_t kSavedResponsesBytesMax = 128 << 10;
 inline constexpr std::string_view kActorValue = "actor";
 inline constexpr std::string_view kActorHostsSuffix = ".hosts";
 inline constexpr std::string_view kActorHostsKey = "host";
+// FORMAT: the value of a name while its record is being restored. Callers wait
+// for such a name, and the leader audits its holder's saves.
+inline constexpr std::string_view kUndoHolderValue = "registryctl past apply";
 
 // A call whose receipt is stored in the caller's session.
 struct SavedCall {

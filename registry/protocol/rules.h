@@ -221,6 +221,7 @@ inline Rules RulesOf(const SaveRecord& op) {
           : OnFullDisk::kRefuse;
   const Parts parts{op.calls.size() + op.messages.outgoing.size() +
                     op.messages.done.size() + op.messages.failed.size()};
+  // AccessControl::ToAudit adds the saves of tools that hold the name.
   if (by_holder) return {permission, disk, NotAudited(), parts};
   return {permission,
           disk,

@@ -199,6 +199,11 @@ class StateMachine : private StateTables {
     return CreatedOf(registry).value_or(Revision());
   }
   bool HasSession(SessionId session) const;
+  // Whether the session is open and has no lease.
+  bool IsPermanent(SessionId session) const {
+    const auto found = sessions_.find(session);
+    return found != sessions_.end() && found->second.ttl() == raft::Duration(0);
+  }
   bool HasNonce(std::string_view nonce) const;
   // Whether the answer to that command is kept: it was applied.
   bool HasReply(SessionId session, Sequence sequence) const;

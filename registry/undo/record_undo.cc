@@ -6,7 +6,7 @@
 
 #include "registry/actors/actor_environment.h"
 #include "registry/actors/actor_runtime.h"
-#include "registry/actors/undo_holder.h"
+#include "registry/protocol/records.h"
 
 namespace raregistry::registry {
 namespace {

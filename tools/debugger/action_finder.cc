@@ -34,7 +34,9 @@ constexpr std::pair<std::string_view, std::string_view> kActionVerbs[] = {
     {"message-reschedule", "reschedules messages of"},
     {"message-retry", "retries messages of"},
     {"metadata", "sets the metadata"},
+    {"past-apply", "restores the record"},
     {"record-delete", "deletes the record"},
+    {"record-import", "imports the record"},
     {"record-put", "writes the record"},
     {"transfer", "transfers the leadership to"},
     {"unregister", "forces the release of"},
@@ -87,14 +89,15 @@ std::string ResultWords(registry::Error error) {
 
 }  // namespace
 
-void ActionFinder::OnRequest(const registry::ClientReceived& received) {
+void ActionFinder::OnRequest(const registry::ClientReceived& received,
+                             const registry::StateMachine& state) {
   Request request;
   std::visit(
       Overloaded{
           [&](const registry::CommandRequest& body) {
             const auto command = registry::DecodeCommand(body.command.view());
             if (!command.has_value()) return;
-            if (auto what = registry::AccessControl::ToAudit(*command)) {
+            if (auto what = registry::AccessControl::ToAudit(state, *command)) {
               request = {*std::move(what), command->session, command->sequence};
             }
           },
@@ -142,7 +145,7 @@ void ActionFinder::OnStep(const registry::Event& event,
                           const registry::Node& node,
                           std::vector<Action>* actions) {
   if (const auto* received = std::get_if<registry::ClientReceived>(&event)) {
-    OnRequest(*received);
+    OnRequest(*received, node.state());
   }
   std::vector<Request> answered = OnResponses(effects, actions);
   const raft::Index applied = node.state().applied();
@@ -154,7 +157,7 @@ void ActionFinder::OnStep(const registry::Event& event,
     if (entry.kind != raft::EntryKind::kCommand) continue;
     const auto command = registry::DecodeCommand(entry.payload.view());
     if (!command.has_value()) continue;
-    const auto what = registry::AccessControl::ToAudit(*command);
+    const auto what = registry::AccessControl::ToAudit(node.state(), *command);
     if (!what.has_value()) continue;
     const auto request = std::ranges::find_if(answered, [&](const auto& one) {
       return one.session == command->session &&

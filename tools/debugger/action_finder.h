@@ -28,7 +28,8 @@ class ActionFinder {
     registry::Sequence sequence;
   };
 
-  void OnRequest(const registry::ClientReceived& received);
+  void OnRequest(const registry::ClientReceived& received,
+                 const registry::StateMachine& state);
   // Returns the commands that were answered, each with its result.
   std::vector<Request> OnResponses(const registry::Effects& effects,
                                    std::vector<Action>* actions);

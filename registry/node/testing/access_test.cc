@@ -410,6 +410,70 @@ TEST_F(AccessTest, ATransferThatFailsLaterGetsASecondLine) {
   EXPECT_EQ(lines[1].error, Error::kOutcomeUnknown);
 }
 
+TEST_F(AccessTest, OfAllHoldersOnlyAdministratorsToolsAreAudited) {
+  Start();
+  CreateProgram({{Right::kWrite, "r"}});
+  const auto saved = [&](ConnectionId who, raft::Duration ttl,
+                         std::string_view holder) {
+    const auto reply = [&](SessionId session, Operation operation) {
+      return world->As<CommandReply>(
+          Ask(leader, who, Encoded(session, std::move(operation))));
+    };
+    const SessionId session =
+        reply({}, OpenSession{NewSession().nonce, ttl}).session;
+    const std::string key = "k" + std::to_string(request);
+    const Revision token =
+        reply(session, Register{"r", key, std::string(holder)}).revision;
+    Lines();
+    EXPECT_EQ(Do(who, session, SaveRecord{"r", key, token - 1, "stale"}),
+              Error::kNotOwner);
+    for (const char* value : {"v", ""}) {
+      EXPECT_EQ(Do(who, session, SaveRecord{"r", key, token, value}),
+                Error::kOk);
+    }
+    std::string text;
+    for (const Audited& line : Lines()) {
+      text += line.account + " " + std::string(line.action) + " " +
+              line.registry + line.key + " " + std::to_string(line.count);
+    }
+    return text;
+  };
+  const raft::Duration permanent(0);
+  EXPECT_EQ(saved(kAdmin, kLongLease, kActorValue), "");
+  EXPECT_EQ(saved(kAdmin, kLongLease, "a lock"), "");
+  EXPECT_EQ(saved(kProgram, permanent, kUndoHolderValue), "");
+  EXPECT_EQ(saved(kAdmin, kLongLease, kUndoHolderValue),
+            "admin past-apply r 2");
+  EXPECT_EQ(saved(kAdmin, permanent, "a name"), "admin record-import r 2");
+}
+
+TEST_F(AccessTest, AClientThatDisconnectsBeforeTheCommitIsStillNamed) {
+  Start();
+  Lines();
+  Send(leader, kAdmin, Encoded(admin, DropRegistry{"other"}));
+  world->Flush(leader);
+  world->Step(leader, ClientClosed{kAdmin});
+  world->Settle();
+  const std::vector<Audited> lines = Lines();
+  ASSERT_EQ(lines.size(), 1U);
+  EXPECT_EQ(lines[0].account, "admin");
+  EXPECT_EQ(lines[0].error, Error::kOk);
+}
+
+TEST_F(AccessTest, ADeposedLeaderAuditsTheChangesThatMayStillCommit) {
+  Start();
+  Lines();
+  world->CutOff(leader);
+  Send(leader, kAdmin, Encoded(admin, Register{"r", "k"}));
+  Send(leader, kAdmin, Encoded(admin, DropRegistry{"other"}));
+  world->Run(raft::Millis(3'000));
+  const std::vector<Audited> lines = Lines();
+  ASSERT_EQ(lines.size(), 1U);
+  EXPECT_EQ(lines[0].account, "admin");
+  EXPECT_EQ(lines[0].action, "drop");
+  EXPECT_EQ(lines[0].error, Error::kOutcomeUnknown);
+}
+
 TEST_F(AccessTest, ABackupAndADumpAreAudited) {
   Start();
   Lines();

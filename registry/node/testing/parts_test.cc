@@ -191,11 +191,17 @@ TEST(AccessControl, BoundsTheAuditEventsOfATurn) {
   const StateMachine state;
   AccessControl access;
   for (size_t i = 0; i <= kAuditedMax; ++i) {
+    access.Audit(state, ConnectionId(1), {.error = Error::kPermissionDenied});
+  }
+  for (size_t i = 0; i < kAuditedMax + 7; ++i) {
     access.Audit(state, ConnectionId(1), {.action = "drop"});
   }
   const auto events = access.TakeAudited();
-  ASSERT_EQ(events.size(), kAuditedMax);
+  ASSERT_EQ(events.size(), 2 * kAuditedMax + 1);
   EXPECT_EQ(events[0].account, "anonymous");
+  EXPECT_EQ(events[kAuditedMax].action, "drop");
+  EXPECT_EQ(events.back().action, "omitted");
+  EXPECT_EQ(events.back().count, 7U);
   EXPECT_TRUE(access.TakeAudited().empty());
 }
 

@@ -3,7 +3,7 @@
 #include <variant>
 
 #include "raft/base/digest.h"
-#include "registry/actors/undo_holder.h"
+#include "registry/protocol/records.h"
 #include "sim/workloads/actors/application.h"
 
 namespace raregistry::sim {
