@@ -155,7 +155,7 @@ Member* OpenMember(MemberSettings* settings) noexcept {
   sources.cluster_variable_empty = ClusterVariable() == "";
   std::shared_ptr<Offer> other = NewestOffer();
   sources.other_member = other != nullptr && !other->choice().is_default;
-  if (!taken->log) sources.default_log_level = "warning";
+  if (!taken->log) sources.default_log_level = MemberLog::kQuietLevel;
   const std::string unusable = net::WhyProtobufIsUnusable();
   const absl::StatusOr<net::MemberFacts> facts =
       unusable.empty() ? net::ReadMemberFacts(sources)

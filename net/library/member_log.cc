@@ -31,8 +31,8 @@ int LevelOf(net::Severity severity) {
 int ThresholdOf(std::string_view level) {
   if (level == "off") return LevelOf(net::Severity::kError) + 1;
   if (level == "error") return LevelOf(net::Severity::kError);
-  return LevelOf(level == "warning" ? net::Severity::kWarning
-                                    : net::Severity::kInfo);
+  const bool quiet = level == "warning" || level == MemberLog::kQuietLevel;
+  return LevelOf(quiet ? net::Severity::kWarning : net::Severity::kInfo);
 }
 
 // Line breaks stay, because some messages contain commands to copy.
@@ -46,7 +46,9 @@ std::string Printable(const std::string& text) {
 }  // namespace
 
 MemberLog::MemberLog(Callback callback, std::string_view level)
-    : callback_(std::move(callback)), threshold_(ThresholdOf(level)) {
+    : callback_(std::move(callback)),
+      threshold_(ThresholdOf(level)),
+      always_audits_(level == kQuietLevel) {
   // The worker's thread gets the signal mask that is in force here.
   sigset_t all;
   sigset_t before;
@@ -57,7 +59,8 @@ MemberLog::MemberLog(Callback callback, std::string_view level)
 }
 
 void MemberLog::Write(net::Severity severity, const std::string& text) {
-  if (LevelOf(severity) < threshold_) return;
+  const bool exempt = always_audits_ && text.starts_with("audit ");
+  if (LevelOf(severity) < threshold_ && !exempt) return;
   if (queued_ >= kQueuedMessagesMax) {
     ++dropped_;
     return;

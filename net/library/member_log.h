@@ -22,9 +22,11 @@ namespace internal {
 class MemberLog {
  public:
   using Callback = std::function<void(int level, std::string_view text)>;
+  // The level `warning` together with the audit log.
+  static constexpr std::string_view kQuietLevel = "warning+audit";
 
-  // Without a callback, the messages go to std::cerr. `level` is a value of the
-  // key log_level.
+  // Without a callback, the messages go to std::cerr. `level` is kQuietLevel,
+  // or a value of the key log_level.
   MemberLog(Callback callback, std::string_view level);
 
   void Write(net::Severity severity, const std::string& text);
@@ -36,6 +38,7 @@ class MemberLog {
 
   const Callback callback_;
   const int threshold_;
+  const bool always_audits_;
   std::atomic<size_t> queued_ = 0;
   std::atomic<size_t> dropped_ = 0;
   std::unique_ptr<Worker> worker_;

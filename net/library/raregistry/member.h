@@ -64,7 +64,7 @@ struct MemberOptions {
   std::map<std::string, std::string> settings = {};
   // Receives the node's diagnostic log messages in order, on a separate thread,
   // until ~Member returns. The callback must not destroy the Member. If empty,
-  // warnings and errors go to std::cerr.
+  // warnings, errors and the audit log go to std::cerr.
   std::function<void(LogLevel, std::string_view)> log = {};
 };
 

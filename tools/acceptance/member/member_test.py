@@ -348,6 +348,18 @@ class MemberTest(unittest.TestCase):
         self.assertIn("was removed", apps[2].log())
         self.ok(apps[0], "error")
 
+    def test_the_audit_log_is_written_unless_a_log_level_forbids_it(self):
+        cluster = cluster_of(1)
+        for level, lines in ({}, 1), ({"log_level": "warning"}, 0):
+            app = self.member(cluster=cluster, **level)
+            self.ok(app, "wait")
+            for words in ("create", "r", "--kind=unique"), ("drop", "r"):
+                ctl = self.start([REGISTRYCTL, *words], {"cluster": cluster})
+                self.assertEqual(ctl.wait(), 0)
+            log = app.log()
+            self.assertEqual(log.count('action=drop registry="r" result=ok'), lines)
+            self.assertNotIn("leader", log)
+
     def test_clients_without_a_member_read_the_cluster_variable(self):
         cluster = cluster_of(1)
         self.ok(self.app(cluster=cluster), "hold name")
