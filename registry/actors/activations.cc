@@ -101,7 +101,7 @@ bool Activations::OnRegistered(Activation* actor, const CallResult& result,
         actor, error,
         error == Error::kAlreadyRegistered ? CallOutcome::kRetry
                                            : CallOutcome::kFull,
-        "the host cannot register the actor: " + CauseOf(result).detail, env);
+        "the host cannot register the actor: " + PublicCauseOf(result), env);
     return false;
   }
   // If the session has ended meanwhile, the command may have used the next one.

@@ -1,6 +1,11 @@
 #include "registry/actors/actor_environment.h"
 
 namespace raregistry::registry {
+namespace {
+
+constexpr std::string_view kSeeMessages = " (see `registryctl messages list`)";
+
+}  // namespace
 
 void ActorEnvironment::Emit(ActorEffect&& effect) {
   effects.push_back(std::move(effect));
@@ -40,7 +45,7 @@ Failure CauseOf(const CallResult& result) {
       },
       result);
   if (cause.detail.starts_with(kTooManyMessages)) {
-    cause.detail += " (see `registryctl messages list`)";
+    cause.detail += kSeeMessages;
   } else if (cause.error == Error::kNotFound &&
              cause.detail.starts_with(kTypeNotHosted)) {
     cause.detail = "no program has ever hosted the recipient's " + cause.detail;
@@ -67,6 +72,27 @@ Failure CauseOf(const CallResult& result) {
     cause.detail = ToString(cause.error);
   }
   return cause;
+}
+
+std::string PublicCauseOf(const CallResult& result) {
+  Failure cause = CauseOf(result);
+  std::string& text = cause.detail;
+  if (const size_t at = text.find(kBacklogAt);
+      at != text.npos && cause.error == Error::kNoSpace) {
+    return text.replace(at, text.npos, kSeeMessages);
+  }
+  // A denial reads "needs LEVEL:REGISTRY:KEY, has PERMISSIONS". Each part
+  // escapes its colons and commas, and the permissions contain keys too.
+  constexpr std::string_view kNeeds = "needs ";
+  if (cause.error != Error::kPermissionDenied) return text;
+  if (text.starts_with(kWithoutSecret)) text.erase(0, kWithoutSecret.size());
+  if (!text.starts_with(kNeeds)) return text;
+  const std::string need =
+      text.substr(kNeeds.size(), text.find(',') - kNeeds.size());
+  const size_t colon = need.find(':');
+  return std::string(kHostLacks) +
+         (colon == need.npos ? "a permission"
+                             : need.substr(0, need.find(':', colon + 1)));
 }
 
 }  // namespace raregistry::registry

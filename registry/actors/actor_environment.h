@@ -81,6 +81,9 @@ struct Shedding {
 
 // The error of a failed request, with its cause in plain words.
 Failure CauseOf(const CallResult& result);
+// That cause without any key. The cluster writes for the host's account, so a
+// host must use this text for callers, and for the error of a stored message.
+std::string PublicCauseOf(const CallResult& result);
 
 inline constexpr std::string_view kCallerCongested =
     "the responses are too large for the connection to the caller";

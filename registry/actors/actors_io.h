@@ -317,7 +317,8 @@ struct ActorReport {
     kFailed,
     kNotStarted,
     kOverloaded,
-    kHost
+    kHost,
+    kSaveRefused
   };
   ActorHostId host;
   Kind kind = Kind::kHost;

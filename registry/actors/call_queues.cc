@@ -29,6 +29,22 @@ std::string QueueLimitText(size_t queued, const ActorsOptions& options) {
                             options.queued_bytes_max >> 20, " MiB)");
 }
 
+// A host that may not send a call's message would refuse every retry too. Its
+// other denials are not the call's fault, and another host may take over.
+std::string RefusedSaveText(HostedActor actor, const ActorResult& run,
+                            const CallResult& result, ActorEnvironment* env) {
+  const std::string cause =
+      actor.type->condition.ExplainRefusal(actor->key, result, env);
+  const bool sends =
+      std::ranges::count(run.outgoing, OutgoingMessage::Kind::kSend,
+                         &OutgoingMessage::kind) > 0;
+  if (sends && cause.starts_with(std::string(kHostLacks) + "call:")) {
+    return std::string(kDeniedAtCommit) +
+           "the handler's message cannot be sent: " + cause;
+  }
+  return "the host cannot save the actor's state: " + cause;
+}
+
 }  // namespace
 
 bool CallQueues::Add(HostedActor actor, const CallTicket& ticket,
@@ -277,8 +293,7 @@ void CallQueues::OnSaveRefused(HostedActor actor, const CallResult& result,
     if (again || request->call.read_only) continue;
     NoteRefusal(actor, *request);
     Answer(actor, &batch, request, CallOutcome::kFull,
-           "the host cannot save the actor's state: " + CauseOf(result).detail,
-           env);
+           RefusedSaveText(actor, request->result, result, env), env);
   }
   Requeue(actor->id, env);
 }

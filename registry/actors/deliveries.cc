@@ -524,14 +524,14 @@ void Deliveries::OnSaveRefused(HostedActor actor, const CallResult& result,
   if (ErrorOf(result) == Error::kConflict) {
     return End(actor, context);  // An operator has discarded a message.
   }
-  if (delivery.results.size() > 1) {
+  if (std::exchange(delivery.results, {}).size() > 1) {
     delivery.singly = true;
-    delivery.results.clear();
     return;
   }
   delivery.messages.resize(1);
-  Fail(actor, "the host cannot save the result: " + CauseOf(result).detail,
-       context);
+  const std::string why =
+      actor.type->condition.ExplainRefusal(actor->key, result, &context.env);
+  Fail(actor, "the host cannot save the result: " + why, context);
 }
 
 // Fails the first message of each queue.

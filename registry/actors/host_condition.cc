@@ -193,6 +193,16 @@ bool HostCondition::Report(ActorReport::Kind kind, const std::string& key,
   return true;
 }
 
+std::string HostCondition::ExplainRefusal(const std::string& key,
+                                          const CallResult& result, Env* env) {
+  std::string cause = PublicCauseOf(result);
+  if (const Failure whole = CauseOf(result); whole.detail != cause) {
+    Report(ActorReport::Kind::kSaveRefused, key, "",
+           "cannot save its changes: " + whole.detail, env);
+  }
+  return cause;
+}
+
 void HostCondition::ReportResult(const std::string& key,
                                  const std::string& method,
                                  const ActorResult& result, Env* env) {

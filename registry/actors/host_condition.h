@@ -83,6 +83,10 @@ class HostCondition {
   // Reports a handler that has failed or was slow.
   void ReportResult(const std::string& key, const std::string& method,
                     const ActorResult& result, Env* env);
+  // Returns PublicCauseOf a refused save. If that omits anything, the host
+  // reports the whole cause.
+  std::string ExplainRefusal(const std::string& key, const CallResult& result,
+                             Env* env);
 
  private:
   // Why the host leaves a key to other hosts for a while.

@@ -221,6 +221,9 @@ constexpr TitleRule kTitleRules[] = {
          "managing accounts requires the `cluster` permission; authenticate "
          "with the header Authorization: Bearer SECRET"},
     {.error = Error::kPermissionDenied,
+     .contains = kHostLacks,
+     .title = "the actor's host does not have permission for the call"},
+    {.error = Error::kPermissionDenied,
      .title = "this account does not have permission for the request"},
     {.error = Error::kOutOfRange,
      .title = "the sum does not fit in a signed 64-bit integer"},

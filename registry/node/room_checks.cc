@@ -40,8 +40,7 @@ std::string WhereTheyWait(const Admission::View& view, ConnectionId sender,
   const Need need{Right::kCall, type, KeyRange::OfKey(key)};
   const auto by = view.access.SignatureOf(view.state, sender);
   if (!by.has_value() || !view.state.WhyDenied(*by, need).empty()) return "";
-  return "; the backlog is at the actor " + std::string(key) + " of the type " +
-         type;
+  return std::string(kBacklogAt) + std::string(key) + " of the type " + type;
 }
 
 Failure TooManyFrom(const Admission::View& view, ConnectionId sender,

@@ -125,6 +125,8 @@ inline constexpr std::string_view kWithoutSecret = "without a secret: ";
 inline constexpr std::string_view kWrongSecret = "no account has this secret";
 inline constexpr std::string_view kOtherSession =
     "the session belongs to another account";
+// A host tells its callers of its own denial with this text and a permission.
+inline constexpr std::string_view kHostLacks = "the host's account lacks ";
 inline constexpr std::string_view kNeedsAccount =
     "accounts are managed with the secret of one that has the right cluster";
 

@@ -205,6 +205,8 @@ inline constexpr std::string_view kTooManyTimers = "timers";
 inline constexpr std::string_view kSequenceReused = "sequence reused";
 // Begins the detail of a kNoSpace that a backlog of messages causes.
 inline constexpr std::string_view kTooManyMessages = "too many messages ";
+// Begins the last part of such a detail, which names an actor.
+inline constexpr std::string_view kBacklogAt = "; the backlog is at the actor ";
 
 struct SendToActor {
   static constexpr std::string_view kName = "Send";
