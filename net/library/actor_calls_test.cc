@@ -294,5 +294,39 @@ TEST(ActorPermissionsTest, AMissingPermissionIsNamed) {
       << message;
 }
 
+TEST(ActorPermissionsTest, ADeniedMessageFailsOnlyItsOwnCall) {
+  ServerForTests server;
+  server.AllowOnly("write:notes,write:notes.hosts,call:billing:private/");
+  Channel<Error> reports;
+  Client cluster({.endpoints = server.endpoint(),
+                  .timeout = std::chrono::seconds(60),
+                  .report = reports.Sink()});
+  const Actors actors(cluster, "notes");
+  const ActorHost host = actors.Host(
+      Notes().Write("bill", [](auto& state, auto&, WriteContext& context) {
+        state += "!";
+        context.Send("billing", "private-key", "add", "");
+        return "";
+      }));
+  constexpr int kPairs = 10;
+  Channel<Result<std::string>> bills;
+  for (int i = 0; i < kPairs; ++i) {
+    actors.CallThen("k", "bill", "", bills.Sink());
+    actors.CallThen("k", "add", std::to_string(i),
+                    [](const Result<std::string>&) {});
+  }
+  EXPECT_EQ(TextOf(actors.Call("k", "get")), "0123456789");
+  for (int i = 0; i < kPairs; ++i) {
+    const Error error = bills.Take().error();
+    EXPECT_EQ(error.code, Code::kInvalid) << error;
+    EXPECT_TRUE(error.permission_denied) << error;
+    EXPECT_NE(error.message.find("lacks call:billing"), std::string::npos);
+    EXPECT_EQ(error.message.find("private"), std::string::npos) << error;
+  }
+  while (reports.Take().message.find("billing:private-key") ==
+         std::string::npos) {
+  }
+}
+
 }  // namespace
 }  // namespace raregistry

@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
 #include "net/client.h"
 #include "net/server/posix_vfs.h"
@@ -117,8 +118,11 @@ void ServerForTests::AllowOnly(const std::string& grant) {
   Stop();
   impl_->options.admin_secret_sha256 = net::Sha256(secret);
   Start();
-  const registry::ChangeAccount change{
-      "anonymous", registry::AllowAccount{{*registry::ParseGrant(grant)}}};
+  registry::AllowAccount allow;
+  for (const absl::string_view one : absl::StrSplit(grant, ',')) {
+    allow.grants.push_back(*registry::ParseGrant(std::string(one)));
+  }
+  const registry::ChangeAccount change{"anonymous", std::move(allow)};
   // Until the member leads, and has taken the secret from its configuration.
   for (std::optional<registry::Error> error; error != registry::Error::kOk;) {
     error.reset();

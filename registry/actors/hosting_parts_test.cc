@@ -250,8 +250,102 @@ TEST_F(HostingPartTest, DeliveriesTakeRunAndCommitAMessage) {
   deliveries.AddToSave(*actor.activation, &save);
   EXPECT_EQ(save.messages.done, std::vector{id});
   EXPECT_TRUE(actor->pinned);
+
+  // The error that a refusal stores with the message names no key.
+  Deliveries refused = deliveries;
+  refused.OnSaveRefused(
+      actor,
+      Failure{Error::kPermissionDenied, "needs call:t:ann, has call:t:b"},
+      parts);
+  const CallBody end = Take<ClusterRequest>().at(0).body;
+  EXPECT_EQ(std::get<SaveRecord>(std::get<Operation>(end))
+                .messages.failed.at(0)
+                .error,
+            "the host cannot save the result: the host's account lacks call:t");
+
   deliveries.OnSaved(actor, parts);
   EXPECT_FALSE(actor->pinned);
+}
+
+TEST_F(HostingPartTest, OnlyTheHostSeesTheKeysInARefusal) {
+  const auto explain = [&](Error error, const std::string& detail) {
+    env_.now = env_.now + raft::Millis(60'000);
+    const std::string cause =
+        type_.condition.ExplainRefusal("r", Failure{error, detail}, &env_);
+    const std::vector<ActorReport> reports = Take<ActorReport>();
+    EXPECT_EQ(reports.size(), cause == detail ? 0U : 1U);
+    for (const ActorReport& report : reports) {
+      EXPECT_NE(report.text.find(detail), std::string::npos) << report.text;
+    }
+    return cause;
+  };
+  const std::string hostile = "a:b, has needs " + std::string(kBacklogAt);
+  const std::string full = std::string(kTooManyMessages) + "wait";
+  EXPECT_EQ(explain(Error::kNoSpace, full + std::string(kBacklogAt) + hostile),
+            full + " (see `registryctl messages list`)");
+  const auto denied = [&](const Need& need) {
+    return explain(Error::kPermissionDenied,
+                   std::string(kWithoutSecret) +
+                       WhyDenied({{Right::kCall, "t", hostile}}, need));
+  };
+  EXPECT_EQ(denied({Right::kCall, "t", KeyRange::OfKey("x" + hostile)}),
+            "the host's account lacks call:t");
+  EXPECT_EQ(denied({Right::kWrite, "t"}), "the host's account lacks write:t");
+  EXPECT_EQ(denied({Right::kCluster}), "the host's account lacks a permission");
+  EXPECT_EQ(explain(Error::kPermissionDenied, std::string(kWrongSecret)),
+            kWrongSecret);
+}
+
+TEST_F(HostingPartTest, ARefusedActivationHidesTheHostsPermissions) {
+  Activations activations;
+  activations.AddHost(settings_);
+  Activation* actor = activations.Add({.host = settings_.host,
+                                       .key = "r",
+                                       .activators = {{ConnectionId(1), 1}}},
+                                      &env_);
+  activations.OnRegistered(
+      actor,
+      Failure{Error::kPermissionDenied, "needs write:t:r, has write:t:a"},
+      &env_);
+  EXPECT_EQ(
+      Take<AnswerMessage>().at(0).text,
+      "the host cannot register the actor: the host's account lacks write:t");
+}
+
+TEST_F(HostingPartTest, OnlyTheSenderOfADeniedMessageFailsForGood) {
+  const ActorResult innocent;
+  const ActorResult sender{.outgoing = {{.registry = "t", .key = "ann"}}};
+  // Returns the responses after the cluster has denied the batch's save.
+  const auto deny = [&](std::vector<ActorResult> batch,
+                        const std::string& level) {
+    CallQueues calls;
+    for (uint32_t i = 1; i <= batch.size(); ++i) {
+      calls.Add(actor_, {ConnectionId(1), i},
+                {.method = "add",
+                 .timeout = raft::Millis(1'000),
+                 .session = SessionId(9),
+                 .slot = i,
+                 .sequence = Sequence(i)},
+                "", &env_);
+    }
+    EXPECT_TRUE(calls.FormBatch(actor_, {}, &env_));
+    calls.OnRun(actor_, std::move(batch), &env_);
+    calls.OnSaveRefused(
+        actor_,
+        Failure{Error::kPermissionDenied, "needs " + level + ":t:ann, has x"},
+        &env_);
+    std::string texts;
+    for (const auto& answer : Take<AnswerMessage>()) texts += answer.text;
+    return texts;
+  };
+  const std::string retryable =
+      "the host cannot save the actor's state: the host's account lacks ";
+  EXPECT_EQ(deny({innocent, sender}, "call"), "");  // They run again, apart.
+  EXPECT_EQ(deny({sender}, "call"), std::string(kDeniedAtCommit) +
+                                        "the handler's message cannot be sent: "
+                                        "the host's account lacks call:t");
+  EXPECT_EQ(deny({innocent}, "call"), retryable + "call:t");
+  EXPECT_EQ(deny({sender}, "write"), retryable + "write:t");
 }
 
 }  // namespace

@@ -1,12 +1,14 @@
 """Tests accounts and permissions on a real cluster."""
 
+import json
 import os
+import re
 import signal
 import subprocess
 import sys
 import unittest
 
-from cluster import Cluster
+from cluster import Cluster, until
 
 REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[3])))
@@ -83,6 +85,61 @@ class AccountsTest(unittest.TestCase):
             self.assertNotIn(secret, text)
             for path in files:
                 self.assertNotIn(secret.encode(), path.read_bytes(), path)
+
+    def test_every_administrative_command_is_audited(self):
+        admin = self.cluster.administrator()
+        folder = self.cluster.directory
+        (folder / "names").write_text(
+            '{"registry": "t", "key": "held", "value": "name"}\n'
+            '{"registry": "t", "key": "held", "record": "state"}\n'
+            '{"registry": "t", "key": "free", "record": "state"}\n'
+        )
+        tried = set()
+
+        def run(line, *expected):
+            words = line.replace("$", str(folder)).split()
+            tried.add(words[0])
+            output = self.ctl(*words, secret=admin)
+            for text in expected:
+                pattern = re.compile(f"audit account=admin \\S+ action={text}")
+                until(
+                    lambda pattern=pattern: any(
+                        pattern.search(one)
+                        for node in self.cluster.nodes.values()
+                        for one in node.log
+                    )
+                )
+            return output
+
+        def ok(action, key, count=""):
+            return f'{action} registry="t" key="{key}"{count} result=ok'
+
+        imported = ok("record-import", "held", " count=1")
+        run("import $/names --create=unique", imported, ok("record-put", "free"))
+        run("backup $/good", "backup result=ok")
+        run("records put t new v", ok("record-put", "new"))
+        run("records delete t free", ok("record-delete", "free"))
+        run("past plan t --from=$/good --all $/plan")
+        run("past apply $/plan", 'past-apply registry="t" .*count=[12] result=ok')
+        run("unregister t held --force", ok("unregister", "held"))
+        held = json.loads(run("register t k v --ttl=1h --output=json"))
+        session = held["registration"]["session"]
+        run(f"end-session {session}", f"end-session of={session} result=ok")
+        run("create t.hosts --kind=duplicate")
+        run("send t k --method=m --delay=1h")
+        run("messages discard t", "message-discard .*result=ok")
+        run("drop t.hosts", 'drop registry="t.hosts" result=ok')
+        run("account create a --allow=read:t", "account-create of=a result=ok")
+        run("debug dump", "dump result=ok")
+        leader, follower, _ = self.cluster.roles()
+        run(f"member remove {follower}", f"member of=n{follower} result=ok")
+        run(f"transfer {leader}", "transfer of=")
+
+        # A new command needs a case above, unless it is as harmless as these.
+        ordinary = """call completion count export health history keys list lock lookup
+            registries run sessions status top update wait watch"""
+        commands = self.cluster.run_ctl("completion", "words", text=True).stdout
+        self.assertEqual(set(commands.split()), tried | set(ordinary.split()))
 
     def test_secrets_are_replaced(self):
         admin = self.cluster.administrator()

@@ -1,7 +1,8 @@
 """Tries every HTTP route and every binary operation with four kinds of callers.
 
 They have no credentials, wrong ones, too few permissions, and just enough. A refused
-request must change nothing. The programs are found below the working directory.
+request must change nothing, and exactly the administrative changes must be audited.
+The programs are found below the working directory.
 """
 
 import contextlib
@@ -9,6 +10,7 @@ import http.client
 import itertools
 import json
 import os
+import re
 import socket
 import string
 import subprocess
@@ -122,6 +124,27 @@ class PermissionsTest(unittest.TestCase):
         content = {"nonce": os.urandom(16), "ttl_us": 600 * 10**6}
         return cls.ask(secret, {"command": {"open_session": content}})["session"]
 
+    def setUp(self):
+        self.audited = {}  # by account: its request, and whether that needs a line
+
+    def expect_audit(self, words, need, request, changes):
+        administrative = need.enough.startswith(("admin:", "cluster"))
+        self.audited[words["PERMITTED"]] = request, administrative and changes
+
+    def check_audit_log(self):
+        def mismatches():
+            log = "".join(line for n in self.cluster.nodes.values() for line in n.log)
+            seen = set(re.findall(r"audit account=(\S+) \S+ action=.* result=ok", log))
+            return [
+                request
+                for account, (request, expected) in self.audited.items()
+                if expected != (account in seen)
+            ]
+
+        with contextlib.suppress(AssertionError):
+            until(lambda: not mismatches())
+        self.assertEqual(mismatches(), [])
+
     def new_account(self, name, words):
         """Returns the secret and a session, which are removed after the case."""
         secret = self.allow(name, f"write:{words['R']}")
@@ -153,7 +176,8 @@ class PermissionsTest(unittest.TestCase):
             self.put(f"metadata/{words['R']}/m", "old")
             self.put(f"records/{words['R']}/a/h", "old")
             words["FOREIGN"] = self.new_account(words["OTHER"], words)[1]
-            secret, session = self.new_account(f"permitted{n}", words)
+            words["PERMITTED"] = f"permitted{n}"
+            secret, session = self.new_account(words["PERMITTED"], words)
             words["SESSION"] = session
             for key in ("a/p?process=1&ttl=5m", "a/h?ttl=5m"):
                 target = fill(f"names/$R/{key}&session=$NAME&integer", words)
@@ -169,7 +193,7 @@ class PermissionsTest(unittest.TestCase):
             response = self.ask(secret, request)
             self.assertNotIn("error", response)
             words["OWN_TOKEN"] = response["revision"]
-            self.allow(f"permitted{n}", fill(need.enough or "none", words))
+            self.allow(words["PERMITTED"], fill(need.enough or "none", words))
             refused = {
                 "no credentials": ("", self.anonymous_session),
                 "wrong credentials": (WRONG_SECRET, self.anonymous_session),
@@ -223,6 +247,7 @@ class PermissionsTest(unittest.TestCase):
             for target, need in targets.items():
                 with self.subTest(route=route, target=target), self.case(need) as case:
                     self.try_route(route.split()[0], target, need, *case)
+        self.check_audit_log()
 
     def try_route(self, method, target, need, words, refused, permitted):
         target = fill(target, words)
@@ -232,12 +257,14 @@ class PermissionsTest(unittest.TestCase):
             self.assertEqual(self.status(method, target, secret), expected, name)
         self.assertEqual(self.state(words), before)
         self.assertEqual(self.status(method, target, permitted[0]), 200)
+        self.expect_audit(words, need, (method, target), changes=method != "GET")
 
     def test_operations(self):
         for operation, cases in OPERATIONS.items():
             for content, need in cases:
                 with self.subTest(operation, content=content), self.case(need) as case:
                     self.try_operation(operation, content, need, *case)
+        self.check_audit_log()
 
     def try_operation(self, operation, content, need, words, refused, permitted):
         def error(secret, session):
@@ -254,6 +281,8 @@ class PermissionsTest(unittest.TestCase):
         self.assertEqual(self.state(words), before)
         if need is not NOBODY:
             self.assertIsNone(error(*permitted))
+        changes = operation == "read.backup" or not operation.startswith("read.")
+        self.expect_audit(words, need, (operation, content), changes)
 
 
 if __name__ == "__main__":
