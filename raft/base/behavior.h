@@ -124,6 +124,11 @@ class Behavior {
   // A client with many unread responses may pause for six frame timeouts
   // instead of one, unless the queues of all clients together are full.
   bool waits_for_slow_readers() const { return release_ >= Release::k1_7; }
+  // A host's work for its actors does not count toward its account's quota.
+  bool exempts_actor_work() const { return release_ >= Release::k1_7; }
+  // A leader denies the commands of accounts before they enter the Raft log,
+  // and not only those of `anonymous`.
+  bool denies_accounts_early() const { return release_ >= Release::k1_7; }
 
  private:
   Release release_ = kCurrentRelease;

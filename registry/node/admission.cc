@@ -10,6 +10,7 @@
 #include "registry/node/pending_permissions.h"
 #include "registry/node/room_checks.h"
 #include "registry/protocol/rules.h"
+#include "registry/state/anonymous_sessions.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
@@ -40,6 +41,37 @@ std::string WhyAnonymousIsDenied(const StateMachine& state,
     permission = Permission::Any();
   }
   return state.WhyDenied(Revision(), permission.need());
+}
+
+// The same for an account. A retry whose first copy is not applied yet needs no
+// search. Without a pending change of accounts, that copy is denied as well,
+// unless it had other credentials. Its client then reports an unknown outcome,
+// as it would after the state machine's response.
+std::string WhyAccountIsDenied(const StateMachine& state,
+                               const Command& command, Revision by) {
+  if (state.HasReply(command.session, command.sequence)) return "";
+  const AccountId id = state.accounts().OwnerOf(by).value_or(AccountId());
+  if (command.session != SessionId()) {
+    const Session* session = state.FindSession(command.session);
+    if (session == nullptr) return "";  // The client must learn of its end.
+    if (session->account() != id &&
+        (session->account() != AccountId() ||
+         !WhyNotInControl(state, state.registries(), *session, by).empty())) {
+      return std::string(kOtherSession);
+    }
+  }
+  // Without any permission, only the nonce of an open session is of use.
+  const Permission permission = RulesOf(command.operation).permission;
+  const auto* act = std::get_if<ActFor>(&command.operation);
+  if (act != nullptr && permission.kind() == Permission::Kind::kSession &&
+      !state.HasNonce(act->nonce)) {
+    return state.WhyDenied(by, Permission::Any().need());
+  }
+  // This is the usual case, and it needs no copy of the key.
+  if (Allows(state.accounts().at(id).grants, permission.need_for_all_keys())) {
+    return "";
+  }
+  return state.WhyDenied(by, command);
 }
 
 Failure NeedsVersion(raft::Version since, raft::Version version,
@@ -80,6 +112,27 @@ Failure CheckAnonymous(const Admission::View& view,
   }
   std::string why = WhyAnonymousIsDenied(view.state, candidate.command);
   return {why.empty() ? Error::kOk : Error::kPermissionDenied, std::move(why)};
+}
+
+// While a change of accounts is pending, only the state machine can decide.
+Failure CheckAccount(const Admission::View& view,
+                     const Admission::Candidate& candidate) {
+  const Revision by = view.access.SignatureOf(view.state, candidate.connection)
+                          .value_or(Revision());
+  if (by == Revision() || !view.leading ||
+      !view.config.raft.behavior.denies_accounts_early()) {
+    return {Error::kOk};
+  }
+  const Command& command = candidate.command;
+  std::string why = WhyAccountIsDenied(view.state, command, by);
+  if (why.empty()) return {Error::kOk};
+  if (!view.accounts_pending) return {Error::kPermissionDenied, std::move(why)};
+  // In the log it would count as pending too, so a stream of such commands
+  // could turn this check off for good.
+  if (std::holds_alternative<ChangeAccount>(command.operation)) {
+    return {Error::kUnavailable, std::string(kPermissionsPending)};
+  }
+  return {Error::kOk};
 }
 
 }  // namespace
@@ -152,8 +205,10 @@ Failure Admission::Admit(const View& view, Candidate* candidate,
          .count_opening = count_opening});
     if (refusal.error != Error::kOk) return refusal;
   }
-  Failure refusal{Error::kOk};
-  if (view.access.has_callers()) {
+  if (!view.access.has_callers()) return {Error::kOk};
+  Failure refusal = CheckAccount(view, *candidate);
+  candidate->denied = refusal.error != Error::kOk;
+  if (!candidate->denied) {
     view.access.Sign(view.state, connection, view.leading, &command,
                      &candidate->payload, &refusal);
   }

@@ -1,7 +1,8 @@
 // Admission decides whether the leader lets a client's command enter the Raft
 // log. A refused command certainly has no effect. The checks run in this order,
 // and the first refusal counts: content, time stamp, room, the permissions of
-// `anonymous`, quotas and credentials.
+// `anonymous`, quotas, the permissions of an account, and credentials. A quota
+// therefore also slows down an account whose commands are denied.
 #ifndef RAREGISTRY_REGISTRY_NODE_ADMISSION_H_
 #define RAREGISTRY_REGISTRY_NODE_ADMISSION_H_
 
@@ -35,6 +36,7 @@ class Admission {
     Room room = Room::kEnough;
     bool leading = false;  // it has applied an entry of its term
     raft::Time now;
+    bool accounts_pending = false;  // it has accepted a change of accounts
 
     MemoryLimits::Use memory_use() const {
       return {raft.members(), state.memory(), load.record_growth()};
@@ -47,6 +49,7 @@ class Admission {
     Command command;
     uint64_t growth = 0;  // of the memory for records and messages
     bool lacks_room = false;
+    bool denied = false;  // for its account's permissions
     Allowance allowance = Allowance::kUnstamped;  // the caller's, for a Take
   };
 

@@ -232,7 +232,8 @@ void Node::OnClient(const ClientReceived& event, Effects* effects) {
                    };
                    Quotas& quotas = admission_.quotas();
                    if (quotas.enabled() && !is_free() &&
-                       !quotas.WithinRate(state_, by, now_)) {
+                       !quotas.WithinRate(state_, by, request.operation,
+                                          now_)) {
                      ++counters_.reads;
                      ++counters_.reads_failed;
                      return Answer(connection, id, quotas.TooManyRequests(),

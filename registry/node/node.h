@@ -437,6 +437,7 @@ class Node {
   std::vector<PendingEntry> batch_;
   std::vector<raft::Bytes> batch_payloads_;
   LeaseNews batch_news_;  // of leases, in the batch
+  bool batch_changes_accounts_ = false;  // not in `accounts_seen_` yet
   // pending_[i] waits for the entry at pending_first_ + i. Only while leading,
   // and only entries of the term led.
   std::deque<PendingEntry> pending_;

@@ -68,9 +68,12 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
     return static_cast<uint64_t>(std::ranges::count_if(batch_, opens) +
                                  std::ranges::count_if(pending_, opens));
   };
-  const Admission::View view{
-      config_, raft_,   state_, access_,           clock_,
-      load_,   memory_, room_,  leases_.leading(), now_};
+  const bool accounts_pending =
+      batch_changes_accounts_ || accounts_seen_ > state_.applied();
+  const Admission::View view{config_, raft_,           state_,
+                             access_, clock_,          load_,
+                             memory_, room_,           leases_.leading(),
+                             now_,    accounts_pending};
   Admission::Candidate candidate{connection, body.command};
   Command& command = candidate.command;
   Failure failure = admission_.CheckContent(view, &candidate);
@@ -87,15 +90,20 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
     ++counters_.commands_without_room;
     effects->emplace_back(raft::Probe{raft::ProbeId::kRefusedWithoutRoom});
   }
+  // A denied command is a sign of life, wherever it is denied.
+  if ((failure.error == Error::kOk || candidate.denied) &&
+      MayRenew(connection, command.session)) {
+    leases_.Heard(command.session, now_);
+    links_.Heard(command.session, connection, /*grace=*/std::nullopt);
+  }
   if (failure.error != Error::kOk) {
     ++counters_.commands_refused;
     Answer(connection, request, std::move(failure), effects);
     return;
   }
-  if (MayRenew(connection, command.session)) {
-    leases_.Heard(command.session, now_);
-    links_.Heard(command.session, connection, /*grace=*/std::nullopt);
-  }
+  batch_changes_accounts_ |=
+      command.by != Revision() &&
+      std::holds_alternative<ChangeAccount>(command.operation);
   PendingLoad::Share load =
       load_.Add(state_, command, candidate.payload.size(), candidate.growth);
   batch_.push_back({connection, request, std::move(command), std::move(load)});
@@ -104,6 +112,7 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
 
 void Node::ProposeBatch(Effects* effects) {
   if (batch_.empty()) return;
+  batch_changes_accounts_ = false;
   if (states_disputed_ && is_leader()) {
     return RefuseBatch(Failure{.error = Error::kUnavailable,
                                .detail = std::string(kStatesDisputed)},

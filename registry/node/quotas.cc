@@ -6,6 +6,7 @@
 #include <string_view>
 #include <variant>
 
+#include "registry/node/actor_work.h"
 #include "registry/node/pending_permissions.h"
 #include "registry/protocol/life.h"
 #include "registry/protocol/rules.h"
@@ -173,7 +174,9 @@ AccountId QuotaOwner(const StateMachine& state, std::optional<Revision> by) {
 Quotas::Quotas(const NodeConfig& config)
     : requests_per_second_(config.limits.requests_per_second),
       sessions_per_account_(config.limits.sessions_per_account),
-      current_rules_(HasAccessRulesOfVersion4(config.raft)) {}
+      current_rules_(HasAccessRulesOfVersion4(config.raft)),
+      exempts_actor_work_(requests_per_second_ > 0 &&
+                          config.raft.behavior.exempts_actor_work()) {}
 
 bool Quotas::OpensAnonymousSession(const StateMachine& state,
                                    const Command& command) {
@@ -192,6 +195,13 @@ bool Quotas::WithinRate(const StateMachine& state, std::optional<Revision> by,
     requests_until_ = now + raft::Millis(1'000);
   }
   return ++requests_[QuotaOwner(state, by)] <= most;
+}
+
+bool Quotas::WithinRate(const StateMachine& state, std::optional<Revision> by,
+                        const ReadOperation& read, raft::Time now) {
+  return (exempts_actor_work_ && by.has_value() &&
+          IsActorWork(state, QuotaOwner(state, by), read)) ||
+         WithinRate(state, by, now);
 }
 
 Failure Quotas::TooManyRequests() const {
@@ -233,6 +243,10 @@ Failure Quotas::Refusal(const StateMachine& state, const Command& command,
                                   relays_max)) {
     return {.error = Error::kNoSpace,
             .detail = std::string(kTooManySessions) + std::to_string(most)};
+  }
+  if (exempts_actor_work_ && by.has_value() &&
+      IsActorWork(state, QuotaOwner(state, by), command)) {
+    return {.error = Error::kOk};
   }
   const bool counts = !std::holds_alternative<OpenSession>(command.operation) &&
                       !std::holds_alternative<EndSession>(command.operation);

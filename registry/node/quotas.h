@@ -2,7 +2,8 @@
 // cannot take the cluster from the others. Each member applies its own limits
 // before a command enters the Raft log. Renewals are never refused, so no name
 // is lost because of a quota. An account with the permission `cluster` has no
-// quota, because it must be able to repair what a quota blocks.
+// quota, because it must be able to repair what a quota blocks. A host does not
+// pay for its callers (actor_work.h).
 #ifndef RAREGISTRY_REGISTRY_NODE_QUOTAS_H_
 #define RAREGISTRY_REGISTRY_NODE_QUOTAS_H_
 
@@ -39,6 +40,9 @@ class Quotas {
   // Counts a request with the signature `by`.
   bool WithinRate(const StateMachine& state, std::optional<Revision> by,
                   raft::Time now);
+  // Likewise, but a host's read for its actors is not counted.
+  bool WithinRate(const StateMachine& state, std::optional<Revision> by,
+                  const ReadOperation& read, raft::Time now);
   Failure TooManyRequests() const;
   // Counts a command, and returns why it is refused; kOk if it is allowed.
   Failure Refusal(const StateMachine& state, const Command& command,
@@ -55,6 +59,7 @@ class Quotas {
   uint64_t requests_per_second_;            // 0: unlimited
   uint64_t sessions_per_account_;           // 0: unlimited
   bool current_rules_;                      // see HasAccessRulesOfVersion4
+  bool exempts_actor_work_;                 // see raft::Behavior
   std::map<AccountId, uint64_t> requests_;  // in the current second
   raft::Time requests_until_;               // the end of that second
 };

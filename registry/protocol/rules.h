@@ -64,6 +64,8 @@ class Permission {
     if (range_ != nullptr) need.range = *range_;
     return need;
   }
+  // A stronger need, which copies nothing.
+  Need need_for_all_keys() const { return {right_, registry_}; }
 
  private:
   Permission(Kind kind, Right right) : kind_(kind), right_(right) {}

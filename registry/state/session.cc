@@ -103,9 +103,15 @@ std::vector<Record*> Session::HoldingsUnder(uint64_t process, Revision registry,
   return records;
 }
 
-bool Session::IsActive(uint64_t process) const {
+const Record* Session::FirstHolding(uint64_t process) const {
   const auto holding = holdings_.lower_bound(Bound{.process = process});
-  if (holding != holdings_.end() && holding->process == process) return true;
+  return holding != holdings_.end() && holding->process == process
+             ? holding->record
+             : nullptr;
+}
+
+bool Session::IsActive(uint64_t process) const {
+  if (FirstHolding(process) != nullptr) return true;
   const auto place = places_.lower_bound({.process = process});
   return place != places_.end() && place->process == process;
 }

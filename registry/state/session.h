@@ -161,6 +161,8 @@ class Session {
                                      std::string_view key) const;
   // Whether `process` has a name or a queue position.
   bool IsActive(uint64_t process) const;
+  // One of the names of `process`, or nullptr if it has none.
+  const Record* FirstHolding(uint64_t process) const;
   // Removes and returns all that one process holds, in order of (registry,
   // key, revision).
   std::vector<Record*> TakeHoldings(uint64_t process);

@@ -162,6 +162,8 @@ class StateMachine : private StateTables {
   // is not.
   std::string WhyDenied(Revision by, const ReadOperation& operation) const;
   std::string WhyDenied(Revision by, const Need& need) const;
+  // The same for a command, whose session must be open and for `by` to use.
+  std::string WhyDenied(Revision by, const Command& command) const;
   // Whether it may keep the session alive. Those of `anonymous` anybody may,
   // who knows them, also when `anonymous` may do nothing else any more.
   bool MayRenew(Revision by, SessionId session) const;
@@ -204,6 +206,8 @@ class StateMachine : private StateTables {
     const auto found = sessions_.find(session);
     return found != sessions_.end() && found->second.ttl() == raft::Duration(0);
   }
+  // Returns nullptr unless it is open. The next entry invalidates the result.
+  const Session* FindSession(SessionId session) const;
   bool HasNonce(std::string_view nonce) const;
   // Whether the answer to that command is kept: it was applied.
   bool HasReply(SessionId session, Sequence sequence) const;

@@ -112,6 +112,11 @@ std::string StateMachine::WhyDenied(const Context& at,
   return WhyDenied(at.by, permission.need());
 }
 
+std::string StateMachine::WhyDenied(Revision by, const Command& command) const {
+  return WhyDenied(Context{.session = command.session, .by = by},
+                   command.operation);
+}
+
 bool StateMachine::MayManage(Revision by) const {
   const std::optional<AccountId> who = accounts_.OwnerOf(by);
   return who.has_value() && *who != AccountId() && accounts_.at(*who).MayAll();

@@ -13,6 +13,11 @@ bool StateMachine::HasSession(SessionId session) const {
   return sessions_.contains(session);
 }
 
+const Session* StateMachine::FindSession(SessionId session) const {
+  const auto found = sessions_.find(session);
+  return found == sessions_.end() ? nullptr : &found->second;
+}
+
 bool StateMachine::HasNonce(std::string_view nonce) const {
   return session_of_nonce_.contains(nonce);
 }

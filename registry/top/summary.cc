@@ -382,6 +382,19 @@ class Diagnosis {
     }
   }
 
+  // Whether the client is a host whose calls explain its requests. A call can
+  // cost a registration, a load, a save and a release.
+  bool WorksForCallers(const top::ClientLoad& client) const {
+    constexpr uint64_t kRequestsPerCallMax = 4;
+    uint64_t calls = 0;
+    for (const top::Host* host : view_.hosts) {
+      if (host->name().empty() || host->name() != client.name()) continue;
+      calls += Rate(host->report().calls_per_second());
+    }
+    return calls > 0 &&
+           Rate(client.requests_per_second()) <= kRequestsPerCallMax * calls;
+  }
+
   void CheckLoad(const NodeView& node) {
     const uint64_t total =
         std::max(Rate(node.report.requests_per_second()),
@@ -406,7 +419,7 @@ class Diagnosis {
     for (const auto& [via, client] : view_.clients) {
       const uint64_t rate = Rate(client->requests_per_second());
       if (client->indirect() || (via != &node && !relayed) ||
-          2 * rate < total) {
+          2 * rate < total || WorksForCallers(*client)) {
         continue;
       }
       return Warn("flood", Sends(*client, rate), ", and ", harm);

@@ -152,6 +152,16 @@ TEST_F(TopSummaryTest, BinaryFlood) {
       "account's quota.");
 }
 
+TEST_F(TopSummaryTest, AHostIsNotBlamedForItsCallers) {
+  leader.set_refused_per_second(70);
+  client->set_name(host->name());
+  EXPECT_TRUE(Warnings().starts_with("flood: The client bank@h1"));
+  load->set_calls_per_second(40'000);
+  Expect(
+      "overloaded: n1 refuses 70 requests/s because of its load or an "
+      "account's quota.");
+}
+
 TEST_F(TopSummaryTest, HttpFloodThroughAnotherNode) {
   leader.set_refused_per_second(70);
   client->set_indirect(true);

@@ -140,6 +140,8 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
   const auto* receive = std::get_if<raft::Receive>(&event);
   if (receive != nullptr) reads_.OnReceived(*receive, raft);
   steady_.OnStep(node, now, event, effects);
+  Report("early_denial", node,
+         denials_.OnStep(node, stepped, event, effects, violations_));
   for (const registry::Effect& effect : effects) {
     if (const auto* persist = std::get_if<raft::Persist>(&effect)) {
       OnPersist(node, leads, *persist);

@@ -23,6 +23,7 @@
 #include "registry/state/state_machine.h"
 #include "sim/checkers/deposed_answers.h"
 #include "sim/checkers/derived_state.h"
+#include "sim/checkers/early_denials.h"
 #include "sim/checkers/grace_end.h"
 #include "sim/checkers/kept_log_checker.h"
 #include "sim/checkers/lease_bound.h"
@@ -217,6 +218,7 @@ class ClusterChecker {
   GraceEnd grace_;
   LeaseBound lease_bound_;
   DeposedAnswers deposed_answers_;
+  EarlyDenials denials_;
   OpenWatches watches_;
   VersionRise versions_;
   ExactlyOnce once_;

@@ -9,6 +9,25 @@
 
 namespace raregistry::sim {
 
+std::optional<raft::Index> FirstAccountChange(const raft::Raft& raft,
+                                              raft::Index after,
+                                              Violations* violations) {
+  for (raft::Index i = std::max(after, raft.base().index) + 1;
+       i <= raft.last_index(); ++i) {
+    if (raft.entry(i).kind != raft::EntryKind::kCommand) continue;
+    const std::optional<registry::Command> command =
+        registry::DecodeCommand(raft.entry(i).payload.view());
+    if (!command.has_value()) continue;
+    if (violations != nullptr) violations->Judged("superseded_permissions");
+    if (std::holds_alternative<registry::TakeAdminSecret>(command->operation) ||
+        (std::holds_alternative<registry::ChangeAccount>(command->operation) &&
+         command->by != registry::Revision())) {
+      return i;
+    }
+  }
+  return std::nullopt;
+}
+
 std::string WhySuperseded(const registry::Reply& reply, const raft::Raft& raft,
                           Violations* violations) {
   const auto* read = std::get_if<registry::ReadReply>(&reply.response.body);
@@ -16,21 +35,11 @@ std::string WhySuperseded(const registry::Reply& reply, const raft::Raft& raft,
       raft.config().versions.understands < raft::Version(4)) {
     return "";
   }
-  for (raft::Index i = std::max(read->revision, raft.base().index) + 1;
-       i <= raft.last_index(); ++i) {
-    if (raft.entry(i).kind != raft::EntryKind::kCommand) continue;
-    const std::optional<registry::Command> command =
-        registry::DecodeCommand(raft.entry(i).payload.view());
-    if (!command.has_value()) continue;
-    violations->Judged("superseded_permissions");
-    if (std::holds_alternative<registry::TakeAdminSecret>(command->operation) ||
-        (std::holds_alternative<registry::ChangeAccount>(command->operation) &&
-         command->by != registry::Revision())) {
-      return "answers as of " + Text(read->revision) +
-             ", but its log changes accounts at " + Text(i);
-    }
-  }
-  return "";
+  const std::optional<raft::Index> change =
+      FirstAccountChange(raft, read->revision, violations);
+  if (!change.has_value()) return "";
+  return "answers as of " + Text(read->revision) +
+         ", but its log changes accounts at " + Text(*change);
 }
 
 }  // namespace raregistry::sim

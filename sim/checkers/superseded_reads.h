@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_SIM_CHECKERS_SUPERSEDED_READS_H_
 #define RAREGISTRY_SIM_CHECKERS_SUPERSEDED_READS_H_
 
+#include <optional>
 #include <string>
 
 #include "raft/raft.h"
@@ -10,6 +11,12 @@
 #include "sim/checkers/log/violation.h"
 
 namespace raregistry::sim {
+
+// The first entry after `after` that changes accounts. If `violations` is set,
+// each command that is examined counts as a judgment.
+std::optional<raft::Index> FirstAccountChange(const raft::Raft& raft,
+                                              raft::Index after,
+                                              Violations* violations = nullptr);
 
 // Returns the violation, or an empty string. `violations` only counts the
 // judgments.

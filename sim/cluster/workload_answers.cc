@@ -69,10 +69,12 @@ void Workload::Judge(uint32_t client, const Pending& pending,
     // node has not noticed yet that space is free again.
     const bool no_room = failure != nullptr && error == Error::kNoSpace;
     // An earlier attempt was interrupted, and since then the client's account
-    // was deleted, or `anonymous` has lost the permission.
+    // was deleted, or has lost the permission.
     const bool denied = failure != nullptr &&
                         (failure->detail == registry::kWrongSecret ||
                          failure->detail == registry::kNeedsAccount ||
+                         failure->detail == registry::kOtherSession ||
+                         failure->detail.starts_with("needs ") ||
                          failure->detail.starts_with(registry::kWithoutSecret));
     if (error == Error::kUnavailable || no_room ||
         (error == Error::kOutcomeUnknown && !session_over && !denied)) {

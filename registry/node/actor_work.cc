@@ -1,0 +1,183 @@
+#include "registry/node/actor_work.h"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <variant>
+
+namespace raregistry::registry {
+namespace {
+
+bool IsActorName(const Record& name) {
+  return name.value() == ValueView(kActorValue);
+}
+
+// Judges one request of an account. `session` is nullptr for a read.
+class ActorWork {
+ public:
+  ActorWork(const StateMachine& state, AccountId account,
+            const Session* session)
+      : state_(state), account_(account), session_(session) {}
+
+  template <typename Other>
+  bool operator()(const Other&) const {
+    return false;
+  }
+
+  // A host replaces its entry when its health changes. While that command
+  // waited, the session's window of replies would fill up with saves.
+  bool operator()(const Register& op) const {
+    if (op.key == kActorHostsKey && HasEntryIn(op.registry)) return true;
+    const auto* value = std::get_if<std::string>(&op.value);
+    return value != nullptr && *value == kActorValue && Hosts(op.registry);
+  }
+  // A listed host may not know yet that it has lost the name.
+  bool operator()(const SaveRecord& op) const {
+    if (op.token == Revision()) return false;
+    const Record* holder = HolderOf(op.registry, op.key);
+    if (holder != nullptr && !IsActorName(*holder)) return false;
+    return Holds(op.registry, holder) || Hosts(op.registry);
+  }
+  bool operator()(const TakeMessages& op) const { return Hosts(op.registry); }
+  bool operator()(const EndProcess& op) const {
+    if (const Record* name = session_->FirstHolding(op.process)) {
+      const std::string& registry = state_.NameOf(name->registry());
+      return Holds(registry, name) || HasEntryIn(registry);
+    }
+    // Another host has taken the actor.
+    return std::ranges::any_of(session_->counts(), [this](const auto& count) {
+      return HasEntryIn(state_.NameOf(count.first));
+    });
+  }
+
+  bool operator()(const ListRecords& op) const {
+    return op.range.one() && Serves(op.registry, op.range.from);
+  }
+  bool operator()(const ListMessages& op) const {
+    return op.token != Revision() && Serves(op.registry, op.range.from);
+  }
+  bool operator()(const CountHeld& op) const {
+    return !op.names.empty() && Serves(op.registry, op.names.front().key);
+  }
+  bool operator()(const DueActors& op) const {
+    return !op.explain && Hosts(op.registry);
+  }
+  // A host confirms a single token with a lookup, and its handlers look up the
+  // actors that they call. The clients of `anonymous` are unrelated, so its
+  // lookups are mostly those of plain readers.
+  bool operator()(const Lookup& op) const {
+    return account_ != AccountId() &&
+           (Serves(op.registry, op.key) || ReadsHosts(op.registry, op.key));
+  }
+  bool operator()(const List& op) const {
+    return op.range.one() && ReadsHosts(op.registry, op.range.from);
+  }
+  bool operator()(const Changes& op) const {
+    return op.range.one() && ReadsHosts(op.registry, op.range.from);
+  }
+
+  // Whether the session is the account's, and has published an address.
+  bool TakesCalls(const Session* session) const {
+    return session != nullptr && session->account() == account_ &&
+           !session->host().empty();
+  }
+
+ private:
+  // The list of the type's hosts, or nullptr if the account cannot be one.
+  const Registry* PermittedHostList(std::string_view type) const {
+    const Registry* actors = state_.FindRegistry(type);
+    const auto& grants = state_.accounts().at(account_).grants;
+    if (actors == nullptr || actors->kind() != RegistryKind::kUnique ||
+        !Allows(grants, {Right::kWrite, type})) {
+      return nullptr;
+    }
+    const Registry* list =
+        state_.FindRegistry(std::string(type).append(kActorHostsSuffix));
+    const bool permitted =
+        list != nullptr && list->kind() == RegistryKind::kDuplicate &&
+        Allows(grants, {Right::kWrite, list->name(),
+                        KeyRange::OfKey(std::string(kActorHostsKey))});
+    return permitted ? list : nullptr;
+  }
+
+  bool IsListed(const Session* session, const Registry* list) const {
+    return list != nullptr && TakesCalls(session) &&
+           session->counts().contains(list->created());
+  }
+
+  // Whether `registry` is a list of hosts that has the command's session.
+  bool HasEntryIn(std::string_view registry) const {
+    if (!registry.ends_with(kActorHostsSuffix)) return false;
+    registry.remove_suffix(kActorHostsSuffix.size());
+    return IsListed(session_, PermittedHostList(registry));
+  }
+
+  bool ReadsHosts(std::string_view registry, std::string_view key) const {
+    if (account_ == AccountId() || key != kActorHostsKey ||
+        !registry.ends_with(kActorHostsSuffix)) {
+      return false;
+    }
+    registry.remove_suffix(kActorHostsSuffix.size());
+    return Hosts(registry);
+  }
+
+  const Record* HolderOf(std::string_view type, std::string_view key) const {
+    const Revision created = state_.TypeOf(type);
+    return created == Revision() ? nullptr : state_.HolderOf(created, key);
+  }
+
+  // Whether `name` is an active actor of the account.
+  bool Holds(std::string_view type, const Record* name) const {
+    return name != nullptr && IsActorName(*name) &&
+           TakesCalls(state_.FindSession(name->pid().session)) &&
+           PermittedHostList(type) != nullptr;
+  }
+
+  // A follower may get a read before it has applied the actor's registration.
+  bool Serves(std::string_view type, std::string_view key) const {
+    return Hosts(type) || Holds(type, HolderOf(type, key));
+  }
+
+  // Searches the account's sessions or the type's hosts, whichever are fewer.
+  // If all hosts share an account, the first of them ends the search.
+  bool Hosts(std::string_view type) const {
+    const Registry* list = PermittedHostList(type);
+    if (list == nullptr) return false;
+    if (IsListed(session_, list)) return true;
+    const auto is_listed = [&](SessionId id) {
+      return IsListed(state_.FindSession(id), list);
+    };
+    const auto& own = state_.accounts().at(account_).sessions;
+    if (account_ != AccountId() && own.size() <= list->registrations()) {
+      return std::ranges::any_of(own, is_listed);
+    }
+    bool found = false;
+    list->ForEachFrom("", Revision(), [&](const Record& entry) {
+      found = is_listed(entry.pid().session);
+      return !found;
+    });
+    return found;
+  }
+
+  const StateMachine& state_;
+  AccountId account_;
+  const Session* session_;
+};
+
+}  // namespace
+
+bool IsActorWork(const StateMachine& state, AccountId account,
+                 const Command& command) {
+  if (state.accounts().size() == 1) return false;
+  const Session* session = state.FindSession(command.session);
+  const ActorWork work(state, account, session);
+  return work.TakesCalls(session) && std::visit(work, command.operation);
+}
+
+bool IsActorWork(const StateMachine& state, AccountId account,
+                 const ReadOperation& read) {
+  return state.accounts().size() > 1 &&
+         std::visit(ActorWork(state, account, nullptr), read);
+}
+
+}  // namespace raregistry::registry
