@@ -13,35 +13,26 @@ namespace {
 constexpr size_t kLookupsMax = 64;
 
 std::optional<Failure> CheckActorCall(const StartMessage& start,
-                                      const std::string& method) {
+                                      const std::string& method,
+                                      const std::string& text) {
   auto problem = CheckActorName("type", start.registry, kActorTypeBytesMax);
   if (!problem) problem = CheckActorName("key", start.key, kKeyBytesMax);
   if (!problem) problem = CheckActorName("method", method, kMethodBytesMax);
-  if (!problem && !start.text.empty()) {
-    problem = CheckActorName("request", start.text, kMessageBytesMax);
+  if (!problem && !text.empty()) {
+    problem = CheckActorName("request", text, kMessageBytesMax);
   }
   return problem;
 }
 
 }  // namespace
 
-std::optional<Failure> CheckActorName(const char* what, const std::string& name,
-                                      size_t limit) {
-  if (name.empty()) {
-    return Failure{Error::kInvalid, absl::StrCat("the ", what, " is empty")};
-  }
-  if (name.size() <= limit) return std::nullopt;
-  return Failure{Error::kTooLarge,
-                 absl::StrCat("the ", what, " has ", name.size(),
-                              " bytes, and the limit is ", limit)};
-}
-
 // Keys without open calls may exceed the limits by an eighth, so that a hot key
 // does not lock them out.
-bool ActorCalls::HasRoomFor(const StartMessage& start, const Env& env) const {
+bool ActorCalls::HasRoomFor(const StartMessage& start, size_t bytes,
+                            const Env& env) const {
   const auto fits = [&](size_t eighths) {
     return calls_.size() * 8 < env.calls.messages_max * eighths &&
-           (bytes_ + start.text.size()) * 8 <= env.calls.bytes_max * eighths;
+           (bytes_ + bytes) * 8 <= env.calls.bytes_max * eighths;
   };
   if (fits(8) || !fits(9)) return fits(8);
   const auto type = types_.find(start.registry);
@@ -53,16 +44,17 @@ bool ActorCalls::HasRoomFor(const StartMessage& start, const Env& env) const {
 }
 
 void ActorCalls::Start(StartMessage&& start, Env* env, bool delays_exit) {
-  const uint64_t number = Add(std::move(start), env);
+  const uint64_t number = Add(std::move(start), nullptr, env);
   if (number == 0) return;
   Call& call = calls_.rbegin()->second;
   call.delays_exit = delays_exit;
   Pump(call.route, env);
 }
 
-uint64_t ActorCalls::StartPoll(StartMessage&& start, uint64_t digest,
-                               bool renews, Crashes crashes, Env* env) {
-  const uint64_t number = Add(std::move(start), env);
+uint64_t ActorCalls::StartPoll(StartMessage&& start, SharedText request,
+                               uint64_t digest, bool renews, Crashes crashes,
+                               Env* env) {
+  const uint64_t number = Add(std::move(start), std::move(request), env);
   if (number == 0) return 0;
   Call& call = calls_.at(number);
   call.digest = digest;
@@ -88,13 +80,15 @@ void ActorCalls::AbandonPoll(uint64_t number, Env* env) {
   Pump(route, env);
 }
 
-uint64_t ActorCalls::Add(StartMessage&& start, Env* env) {
+uint64_t ActorCalls::Add(StartMessage&& start, SharedText shared_text,
+                         Env* env) {
+  const std::string& text = shared_text == nullptr ? start.text : *shared_text;
   std::string method = std::move(start.method).value_or("");
-  std::optional<Failure> problem = CheckActorCall(start, method);
+  std::optional<Failure> problem = CheckActorCall(start, method, text);
   if (!problem && start.deadline <= env->now) {
     problem = Failure{.detail = "the timeout passed before the call was sent"};
   }
-  if (!problem && !HasRoomFor(start, *env)) {
+  if (!problem && !HasRoomFor(start, text.size(), *env)) {
     problem =
         Failure{.detail = absl::StrCat(
                     "this program has too many ",
@@ -115,12 +109,13 @@ uint64_t ActorCalls::Add(StartMessage&& start, Env* env) {
   const uint64_t number = ++last_number_;
   const bool nested = start.from != Pid();
   if (nested) ++routes_.at(id).nested;
-  bytes_ += start.text.size();
+  bytes_ += text.size();
   const auto added = calls_.emplace_hint(
       calls_.end(), number,
       Call{start.message, id, std::move(method), std::move(start.text),
            env->now, start.deadline, nested, start.promised});
   Call& call = added->second;
+  call.shared_text = std::move(shared_text);
   call.crashes_max =
       start.host_crashes_max.value_or(env->options.host_crashes_max);
   if (start.relayed.has_value()) {
@@ -229,7 +224,7 @@ void ActorCalls::Send(uint64_t number, Route* route, Env* env) {
   attempts_.emplace_hint(attempts_.end(), call.attempt,
                          Attempt{call.route, number});
   route->sent.insert(route->waiting.extract(number));
-  route->sent_bytes += call.text.size();
+  route->sent_bytes += call.request().size();
   ActorHeader header{
       .method = call.method,
       .retry = call.in_doubt || polls(),
@@ -248,7 +243,7 @@ void ActorCalls::Send(uint64_t number, Route* route, Env* env) {
   }
   env->Emit(SendActorRequest{
       route->at.address,
-      {call.attempt, route->at.process, call.text, std::move(header)},
+      {call.attempt, route->at.process, call.request(), std::move(header)},
       links_.channel()});
 }
 
@@ -356,7 +351,7 @@ void ActorCalls::EndAttempt(uint64_t number, bool in_doubt, const Env& env) {
   }
   Route& route = routes_.at(call.route);
   route.waiting.insert(route.sent.extract(number));
-  route.sent_bytes -= call.text.size();
+  route.sent_bytes -= call.request().size();
 }
 
 void ActorCalls::Finish(uint64_t number, Error error, std::string text,
@@ -370,7 +365,7 @@ void ActorCalls::Finish(uint64_t number, Error error, std::string text,
     types_.at(route.type).slots.Free(call.slot);
   }
   deadlines_.erase({call.deadline, number});
-  bytes_ -= call.text.size();
+  bytes_ -= call.request().size();
   Report({call.message, error, std::move(text), from_handler}, call.crashes,
          env);
 }

@@ -20,6 +20,7 @@
 #include <cstdint>
 #include <list>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -38,6 +39,7 @@ namespace raregistry::registry {
 class ActorCalls {
  public:
   using Env = ActorEnvironment;
+  using SharedText = std::shared_ptr<const std::string>;
 
   // The instance for polls numbers its requests from here.
   static constexpr uint64_t kFirstOfPolls = uint64_t{1} << 62;
@@ -72,11 +74,11 @@ class ActorCalls {
 
   // A call that `delays_exit` does not wait for a host to appear.
   void Start(StartMessage&& start, Env* env, bool delays_exit = false);
-  // `start` is relayed. The time for which a host holds the poll extends its
-  // deadline. `renews` says that the previous poll got a response. Returns the
-  // number for AbandonPoll.
-  uint64_t StartPoll(StartMessage&& start, uint64_t digest, bool renews,
-                     Crashes crashes, Env* env);
+  // `start` is relayed, and `request` replaces its text. The time for which a
+  // host holds the poll extends its deadline. `renews` says that the previous
+  // poll got a response. Returns the number for AbandonPoll.
+  uint64_t StartPoll(StartMessage&& start, SharedText request, uint64_t digest,
+                     bool renews, Crashes crashes, Env* env);
   // Whether the death of the poll's host would count as a crash.
   bool IsRetrying(uint64_t poll) const {
     return calls_.contains(poll) && !calls_.at(poll).renews;
@@ -126,8 +128,13 @@ class ActorCalls {
     SessionId relayed_for;  // if set, that session owns the slot and sequence
     Crashes crashes;
     uint64_t crashes_max = 0;
-    uint64_t digest = 0;  // of a poll, until an attempt ends
-    bool renews = false;  // likewise
+    uint64_t digest = 0;               // of a poll, until an attempt ends
+    bool renews = false;               // likewise
+    SharedText shared_text = nullptr;  // of a poll, instead of `text`
+
+    const std::string& request() const {
+      return shared_text == nullptr ? text : *shared_text;
+    }
   };
   enum class Phase : uint8_t {
     kLookingUp,   // or pausing before the lookup
@@ -187,7 +194,7 @@ class ActorCalls {
 
   // actor_calls.cc: calls and their attempts.
   // Returns the call's number, or 0 if the call has failed.
-  uint64_t Add(StartMessage&& start, Env* env);
+  uint64_t Add(StartMessage&& start, SharedText shared_text, Env* env);
   void Send(uint64_t number, Route* route, Env* env);
   void SetDeadline(uint64_t number, raft::Time deadline);
   void OnPollOutcome(Attempt attempt, CallOutcome outcome, std::string text,
@@ -204,7 +211,8 @@ class ActorCalls {
   void Fail(uint64_t number, Error error, std::string text, Env* env);
   void FailWaiting(RouteId id, const Failure& why, Env* env);
   void ShedWaiting(Route* route, Env* env);
-  bool HasRoomFor(const StartMessage& start, const Env& env) const;
+  bool HasRoomFor(const StartMessage& start, size_t bytes,
+                  const Env& env) const;
   void Expire(uint64_t number, Env* env);
   void CheckSession(Env* env);
   void OnSessionChecked(const CallResult& result, Env* env);
@@ -265,10 +273,6 @@ class ActorCalls {
   HostLinks links_;
   std::vector<PollResult> poll_results_;
 };
-
-// Returns why the text cannot be an actor's type, key or method, if it cannot.
-std::optional<Failure> CheckActorName(const char* what, const std::string& name,
-                                      size_t limit);
 
 }  // namespace raregistry::registry
 

@@ -1,5 +1,7 @@
 #include "registry/actors/actor_environment.h"
 
+#include "absl/strings/str_cat.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -93,6 +95,17 @@ std::string PublicCauseOf(const CallResult& result) {
   return std::string(kHostLacks) +
          (colon == need.npos ? "a permission"
                              : need.substr(0, need.find(':', colon + 1)));
+}
+
+std::optional<Failure> CheckActorName(const char* what, const std::string& name,
+                                      size_t limit) {
+  if (name.empty()) {
+    return Failure{Error::kInvalid, absl::StrCat("the ", what, " is empty")};
+  }
+  if (name.size() <= limit) return std::nullopt;
+  return Failure{Error::kTooLarge,
+                 absl::StrCat("the ", what, " has ", name.size(),
+                              " bytes, and the limit is ", limit)};
 }
 
 }  // namespace raregistry::registry

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -93,6 +94,10 @@ inline constexpr std::string_view kNotWatchable =
 // FORMAT: the text of the kFailed that tells a caller to check its session.
 inline constexpr std::string_view kCallerSessionEnded =
     "the caller's session has ended";
+
+// Returns why the text cannot be an actor's type, key or method, if it cannot.
+std::optional<Failure> CheckActorName(const char* what, const std::string& name,
+                                      size_t limit);
 
 }  // namespace raregistry::registry
 

@@ -40,7 +40,9 @@ void Subscriptions::Add(Subscribe&& subscribe, Env* env) {
       subscribe.host_crashes_max.value_or(env->options.host_crashes_max);
   const auto [entry, is_new] = topic_of_.try_emplace(
       {std::move(subscribe.type), std::move(subscribe.key),
-       std::move(subscribe.method), std::move(subscribe.request), crashes_max},
+       std::move(subscribe.method),
+       std::make_shared<const std::string>(std::move(subscribe.request)),
+       crashes_max},
       ++last_number_);
   const uint64_t id = entry->second;
   Topic& topic = topics_[id];
@@ -106,12 +108,11 @@ void Subscriptions::Poll(uint64_t id, Topic* topic, Env* env) {
       {.message = MessageId(id),
        .registry = target.type,
        .key = target.key,
-       .text = target.request,
        .deadline = env->now + env->options.poll_timeout,
        .method = target.method,
        .relayed = identity,
        .host_crashes_max = target.crashes_max},
-      retries || topic->has_newcomer() ? 0 : topic->digest,
+      target.request, retries || topic->has_newcomer() ? 0 : topic->digest,
       /*renews=*/topic->responded && topic->failures == 0 && !retries,
       topic->crashes, env);
   polls_.AbandonPoll(std::exchange(topic->poll, poll), env);
