@@ -15,13 +15,15 @@ from raregistry._answers import Error, Lost, OutcomeUnknown, Unavailable
 from raregistry._answers import unknown_outcome
 from raregistry._cluster import REFUSALS_MAX, OwnCluster
 from raregistry._requests import PROBE, Abort, Effect, Exchange, Reply, Request
-from raregistry._requests import Response, Send, classify, other_cluster
+from raregistry._requests import Response, Send, classify, holds_too_much
+from raregistry._requests import other_cluster
 from raregistry._tasks import NEVER, Gate, Scheduler, Signal, Steps, Task, Ticket, Wait
 from raregistry._window import Window
 
 LONG_POLL = 30.0  # the longest wait that one request asks for
 _PAUSE = 0.05  # after the first round in which every node failed; it then doubles
 _PAUSE_MAX = 0.4
+_PAUSE_FOR_MEMORY = 1.0  # as the nodes ask with Retry-After
 _PROBE_INTERVAL_MIN = 0.25
 _HORIZON_MIN = 0.25
 _ATTEMPTS_OPEN_MAX = 3
@@ -420,6 +422,10 @@ class _Retries:
         rounds, rest = divmod(self._failures, len(self._nodes.addresses))
         if rest == 0:
             pause = min(_PAUSE * 2 ** min(rounds - 1, 8), _PAUSE_MAX, self._patience)
+            if self._error is not None and holds_too_much(self._error):
+                if exchange.request.events:  # a subscription has longer pauses
+                    raise self._error
+                pause = _PAUSE_FOR_MEMORY
             self._not_before = self._clock.now + max(pause, 0.001)
 
     def _is_final(self, request: Request, error: Error) -> bool:

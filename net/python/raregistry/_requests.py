@@ -13,6 +13,10 @@ from raregistry._tasks import NEVER, Signal
 Parameters = dict[str, Union[str, int]]
 LARGE = 2048  # bytes; the progress of a smaller body is not tracked
 _CALL_TIMEOUT_MAX = 60  # the limit of the nodes
+_HOLDS_TOO_MUCH = (
+    "this client holds too much of the node's memory",
+    "too many long messages are under way",
+)
 
 
 class ClusterIds(NamedTuple):
@@ -208,6 +212,11 @@ def classify(exchange: Exchange, address: str) -> Union[Reply, Error]:
         f"{address} sent a response that is not from RaRegistry:"
         f" HTTP status {result.status}, {excerpt}"
     )
+
+
+def holds_too_much(error: Optional[Error]) -> bool:
+    """Whether a node has refused this client in favor of clients that hold less."""
+    return isinstance(error, Unavailable) and error.detail.endswith(_HOLDS_TOO_MUCH)
 
 
 def other_cluster(exchange: Exchange, response: Response, address: str) -> Error:

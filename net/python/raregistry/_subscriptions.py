@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import dataclasses
 import json
+import zlib
 from collections.abc import Iterator
 from typing import Optional, Union
 
@@ -12,12 +13,15 @@ from raregistry._answers import Error, Invalid, NotFound, Unavailable, to_error
 from raregistry._machine import CLOSED
 from raregistry._nodes import Nodes
 from raregistry._outages import Outages, Warn
-from raregistry._requests import Exchange, Request
+from raregistry._requests import Exchange, Request, holds_too_much
 from raregistry._tasks import NEVER, Signal, Steps, Wait
 
 FIRST_EVENT_WAIT = 6.0  # a node reports an outage after 5 s
 _SILENCE_MAX = 25.0  # a node sends a comment every 10 s
 _PAUSE = 0.1  # before reconnecting
+# While the nodes have no memory for the subscription, the pause doubles.
+_REFUSED_PAUSE = 2.0
+_REFUSED_PAUSE_MAX = 32.0
 # The details of two `waiting` events begin with these texts.
 _NODE_STOPS = "this node did not relay the call: it is shutting down"
 _SPARES_MAJORITY = "the actor's host may have crashed, and another crash could cost"
@@ -61,7 +65,8 @@ class Subscription:
         if request.parameters.get("max_host_crashes") == 1:
             request = dataclasses.replace(request, after_loss={"after_crash": "true"})
         self._request = request
-        self._node_stops = False
+        self._ends_orderly = False
+        self._refused_pause = _REFUSED_PAUSE
         self._changed = Signal()
         self._last: Optional[tuple[bytes, bytes]] = None  # the last response's event
         self._end: Optional[Exception] = None
@@ -83,7 +88,16 @@ class Subscription:
                 finally:
                     nodes.abort(reply.exchange)
                 nodes.leave(reply.exchange.node)
-            yield from nodes.scheduler.sleep(_PAUSE)
+            yield from nodes.scheduler.sleep(self._next_pause())
+
+    def _next_pause(self) -> float:
+        """Subscriptions that were refused together must not return together."""
+        if not holds_too_much(self.waiting):
+            return _PAUSE
+        pause = self._refused_pause
+        self._refused_pause = min(2 * pause, _REFUSED_PAUSE_MAX)
+        key = repr(self._request.parameters["key"]).encode()
+        return pause * (1 - zlib.crc32(self._request.body, zlib.crc32(key)) / 2**33)
 
     def on_end(self, _: object, error: Optional[Exception]) -> None:
         self._end = error
@@ -106,7 +120,7 @@ class Subscription:
     def _read(self, nodes: Nodes, exchange: Exchange) -> Steps[None]:
         clock, reader = nodes.scheduler, EventReader()
         exchange.overdue = False  # from now on, it means that the node is frozen
-        self._node_stops = False
+        self._ends_orderly = False
         heard = clock.now
         while True:
             if exchange.unread:
@@ -115,7 +129,7 @@ class Subscription:
                 exchange.unread.clear()
                 for name, data in reader.feed(received):
                     self._on_event(name, data)
-            if not exchange.open and not self._node_stops:
+            if not exchange.open and not self._ends_orderly:
                 self._note_crash()
             silent = clock.now >= heard + _SILENCE_MAX
             if silent or exchange.overdue or not exchange.open:
@@ -131,8 +145,9 @@ class Subscription:
             if name == b"end":
                 raise result
             if name == b"waiting":
-                self._node_stops = result.detail == _NODE_STOPS
-                if self._node_stops:
+                stops = result.detail == _NODE_STOPS
+                self._ends_orderly = stops or holds_too_much(result)
+                if stops:
                     return
                 if result.detail.startswith(_SPARES_MAJORITY):
                     self._note_crash()
@@ -141,6 +156,7 @@ class Subscription:
             return  # of a later release
         self._request.parameters.pop("after_crash", None)
         self.waiting = None
+        self._refused_pause = _REFUSED_PAUSE
         self._outages.on_update()
         if self._last != (name, data):
             self._last, self._unread = (name, data), result

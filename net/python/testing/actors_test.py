@@ -93,6 +93,15 @@ class ActorCallsTest(ScriptedTest):
         self.call(OK)
         self.assertEqual((self.sent("slot"), self.sent("sequence")), ([0], [2]))
 
+    def test_a_call_pauses_when_no_node_has_memory_for_it(self) -> None:
+        detail = STOPPING.replace(
+            "it is shutting down", "this client holds too much of the node's memory"
+        )
+        refusal, start = problem(503, "unavailable", detail), self.machine.scheduler.now
+        self.assertEqual(self.call(*[refusal] * 6, OK), b"ok")
+        self.assertAlmostEqual(self.machine.scheduler.now - start, 2)
+        self.assertEqual(self.sent("first"), ["true"] * 7)
+
     def test_the_result_of_a_relayed_call_is_final(self) -> None:
         unknown = problem(504, "outcome_unknown")
         self.assertIsInstance(self.call(unknown), OutcomeUnknown)

@@ -174,6 +174,22 @@ class LostRelayTest(unittest.TestCase):
             self.assertTrue(self.is_after_crash(self.STOPS))
             self.assertFalse(self.is_after_crash("", self.STOPS))
 
+    def test_a_lack_of_memory_is_no_crash_and_slows_the_attempts(self) -> None:
+        self.subscribe(max_host_crashes=1)
+        detail = "this client holds too much of the node's memory"
+        self.assertFalse(self.is_after_crash("", detail))
+        self.assertIn(detail, self.reports[0])
+        problem = {"error": "unavailable", "detail": detail, "title": ""}
+        times = [self.exchange.started]
+        for _ in range(8):
+            self.exchange.on_response(Response(503, json.dumps(problem).encode()))
+            self.exchange = self.next_attempt()
+            times.append(self.exchange.started)
+        pauses = [later - earlier for earlier, later in zip(times, times[1:])]
+        self.assertTrue(2 <= pauses[0] <= 4 and 16 <= pauses[-1] <= 32, pauses)
+        self.is_after_crash("")
+        self.assertLess(self.exchange.started - times[-1], 1)
+
     def test_other_limits_add_no_parameter(self) -> None:
         for options in ({}, {"max_host_crashes": 2}):
             self.subscribe(**options)
