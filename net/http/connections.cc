@@ -23,10 +23,31 @@ constexpr raft::Duration kLinger = raft::Millis(2'000);
 // A client with this much unread output gets no more until it has read it.
 constexpr size_t kUnreadMax = 64 << 10;
 constexpr raft::Duration kUnreadPause = raft::Millis(20);
-// Unfinished bodies that are longer than a value. Any client can begin one.
+// Unfinished requests with a body that is longer than a value. Any client can
+// begin one.
 constexpr size_t kLongBodiesMax = 128;
+constexpr char kTooManyLongBodies[] = "too many long messages are under way";
+// So much input may be a renewal, and so much output is not worth tracking.
+constexpr size_t kSmallInputBytes = 8 << 10;
+constexpr size_t kSmallOutputBytes = 4 << 10;
+constexpr raft::Duration kRefreshOutputsEvery = raft::Millis(1);
+
+HttpResponse Unavailable(std::string_view detail) {
+  return registry::ErrorResponse(registry::Error::kUnavailable, detail);
+}
 
 }  // namespace
+
+HttpConnections::HttpConnections(TcpTransport* transport, Handler* handler,
+                                 std::string node, const FrontIds* ids,
+                                 size_t connections_max)
+    : transport_(transport),
+      handler_(handler),
+      node_(std::move(node)),
+      ids_(ids),
+      places_(connections_max),
+      long_bodies_(registry::ClientShares::LimitForLoneClient(kLongBodiesMax)) {
+}
 
 HttpConnections::Connection* HttpConnections::Find(ConnectionId id) {
   const auto found = connections_.find(id);
@@ -74,7 +95,8 @@ void HttpConnections::OnDeadline(Connection* connection) {
   }
   if (WaitsForReader(connection)) return;
   if (connection->state == State::kEvents) {
-    return handler_->OnReaderCaughtUp(connection->request);
+    handler_->OnReaderCaughtUp(connection->request);
+    return Shed();
   }
   SetDeadline(connection, Now() + kHeaderTimeout);
   ReadRequests(connection->id);
@@ -98,6 +120,7 @@ void HttpConnections::OnAccepted(ConnectionId id) {
   Connection& connection = connections_[id];
   connection.id = id;
   connection.who = transport_->WhoIs(id);
+  connection.claim.client = PayerOf("", connection.who.host);
   SetDeadline(&connection, Now() + kHeaderTimeout);
   places_.Take(id, connection.who.host);
   places_.Idle(id, Now());
@@ -123,8 +146,9 @@ void HttpConnections::OnBytes(ConnectionId id, std::string_view bytes) {
   }
   // Only a limited number of requests may queue behind the current one.
   if (connection->reader.buffered() > kHttpHeaderBytesMax + kHttpBodyBytesMax) {
-    Abort(connection);
+    return Abort(connection);
   }
+  Charge(connection);
 }
 
 // The client may still read (RFC 9112, section 9.6), or it may be dead. Only a
@@ -142,6 +166,7 @@ void HttpConnections::OnEnded(ConnectionId id) {
 
 void HttpConnections::OnTurnEnd() {
   for (const ConnectionId id : std::exchange(resumed_, {})) ReadRequests(id);
+  Shed();
 }
 
 void HttpConnections::ReadRequests(ConnectionId id) {
@@ -167,19 +192,22 @@ void HttpConnections::AwaitRestOfRequest(Connection* connection,
                                          bool was_in_body) {
   if (connection->input_ended) return CloseGracefully(connection);
   RequestReader& reader = connection->reader;
-  if (reader.body_bytes() > kHttpBodyBytesMax &&
-      long_bodies_.insert(connection->id).second &&
-      long_bodies_.size() > kLongBodiesMax) {
-    return RefuseAndClose(
-        connection,
-        registry::ErrorResponse(registry::Error::kUnavailable,
-                                "too many long messages are under way"));
-  }
   if (!was_in_body && reader.in_body()) {
     SetDeadline(connection, Now() + kBodyTimeout);
   }
-  if (reader.TakeContinue()) {
-    transport_->Send(connection->id, "HTTP/1.1 100 Continue\r\n\r\n");
+  if (!reader.in_request()) return;
+  if (reader.in_body() && reader.input_bytes() > kSmallInputBytes &&
+      !std::exchange(connection->claimed_early, true)) {
+    connection->claim = handler_->ClaimOf(
+        reader.header(), reader.expected_body_bytes(), connection->who);
+  }
+  connection->long_body |= reader.body_bytes() > kHttpBodyBytesMax;
+  const ConnectionId id = connection->id;
+  Charge(connection);
+  Shed(id);
+  connection = Find(id);
+  if (connection != nullptr && connection->reader.TakeContinue()) {
+    transport_->Send(id, "HTTP/1.1 100 Continue\r\n\r\n");
   }
 }
 
@@ -192,6 +220,8 @@ void HttpConnections::Serve(Connection* connection,
   connection->keep_alive = received.request.keep_alive;
   connection->head = received.request.method == "HEAD";
   connection->http_1_0 = received.http_1_0;
+  connection->claim.kind = MemoryClaim::Kind::kExempt;
+  connection->claimed_early = false;
   unfinished_.emplace(request, connection->id);
   SetDeadline(connection, raft::Time::Never());
   if (!input_ended) places_.Busy(connection->id);
@@ -211,12 +241,22 @@ ResponseSender HttpConnections::Sender() const {
 void HttpConnections::Respond(RequestId id, const HttpResponse& response) {
   Connection* connection = Find(id);
   if (connection == nullptr) return;
-  transport_->Send(connection->id,
-                   EncodeResponse(response, Sender(), connection->keep_alive,
+  if (response.body.size() > kSmallOutputBytes && !connection->head &&
+      !connection->may_have_effect) {
+    // A refusal is better than a response that breaks off.
+    ChargeResults(id, response.body.size());
+    if (ChooseVictim(connection->id) == connection->id.value()) {
+      ++refusals_;
+      return RefuseAndClose(connection,
+                            Unavailable(connection->claim.DetailOfRefusal()));
+    }
+  }
+  Send(connection, EncodeResponse(response, Sender(), connection->keep_alive,
                                   connection->head));
   if (!connection->keep_alive) return CloseGracefully(connection);
   FinishRequest(connection);
   connection->state = State::kReading;
+  Charge(connection);
   const bool has_next = connection->reader.in_request();
   SetDeadline(connection, Now() + (has_next ? kHeaderTimeout : kIdleTimeout));
   if (has_next || connection->input_ended) resumed_.push_back(connection->id);
@@ -238,8 +278,7 @@ bool HttpConnections::HasUnsentResponse() const {
 
 void HttpConnections::RefuseAndClose(Connection* connection,
                                      const HttpResponse& refusal) {
-  transport_->Send(connection->id,
-                   EncodeResponse(refusal, Sender(), /*keep_alive=*/false,
+  Send(connection, EncodeResponse(refusal, Sender(), /*keep_alive=*/false,
                                   connection->reader.is_head()));
   CloseGracefully(connection);
 }
@@ -262,15 +301,163 @@ void HttpConnections::BeginStream(const registry::BeginStream& stream) {
   if (!first.body.empty()) {
     bytes += connection->chunked() ? EncodeChunk(first.body) : first.body;
   }
-  transport_->Send(connection->id, std::move(bytes));
+  Send(connection, std::move(bytes));
+  if (connection->reader.in_request()) connection->reader = RequestReader();
+  if (holds) connection->claim.kind = MemoryClaim::Kind::kExempt;
+  Charge(connection);
 }
 
 bool HttpConnections::SendStreamPart(RequestId id, std::string bytes) {
   Connection* connection = Find(id);
   if (connection == nullptr) return true;
-  transport_->Send(connection->id, connection->chunked() ? EncodeChunk(bytes)
-                                                         : std::move(bytes));
+  Send(connection,
+       connection->chunked() ? EncodeChunk(bytes) : std::move(bytes));
+  Charge(connection);
   return connection->state != State::kEvents || !WaitsForReader(connection);
+}
+
+void HttpConnections::Send(Connection* connection, std::string bytes) {
+  NoteSentOutput(connection);
+  const size_t unsent = transport_->Send(connection->id, std::move(bytes));
+  if (unsent <= kSmallOutputBytes) return;
+  connection->output_bytes = std::max(connection->output_bytes, unsent);
+  with_output_.insert(connection->id);
+}
+
+// ----------------------------------------------------------------- memory
+
+void HttpConnections::NoteSentOutput(Connection* connection) {
+  if (connection->output_bytes > 0 && transport_->Unsent(connection->id) == 0) {
+    connection->output_bytes = 0;
+    with_output_.erase(connection->id);
+  }
+}
+
+// The transport does not report when it has sent everything.
+void HttpConnections::RefreshOutputs() {
+  for (auto next = with_output_.begin(); next != with_output_.end();) {
+    const ConnectionId id = *next++;
+    if (transport_->Unsent(id) == 0) Charge(Find(id));
+  }
+  refresh_outputs_at_ = Now() + kRefreshOutputsEvery;
+}
+
+// What is never refused is not charged either, or many holders of names would
+// lock out everybody else. Only the limit on connections bounds that memory.
+void HttpConnections::Charge(Connection* connection) {
+  NoteSentOutput(connection);
+  const MemoryClaim& claim = connection->claim;
+  const bool exempt = claim.kind == MemoryClaim::Kind::kExempt;
+  size_t input = connection->reader.input_bytes();
+  if (input <= kSmallInputBytes || (exempt && connection->claimed_early)) {
+    input = 0;
+  }
+  registry::ClientShares::Holding holding{
+      .client = claim.client,
+      .size = claim.copies() * input,
+      .revocable = !connection->may_have_effect || input > 0 ||
+                   connection->output_bytes > 0};
+  if (!exempt) {
+    holding.size += connection->request_bytes + connection->result_bytes +
+                    connection->output_bytes;
+  }
+  memory_.Set(connection->id.value(), holding);
+  if (!connection->long_body) return;
+  holding.size = 1;
+  long_bodies_.Set(connection->id.value(), holding);
+}
+
+bool HttpConnections::Admit(RequestId id, const MemoryClaim& claim,
+                            const registry::HttpRequest& request) {
+  Connection* connection = Find(id);
+  if (connection == nullptr) return false;
+  connection->claim = claim;
+  if (claim.kind != MemoryClaim::Kind::kExempt) {
+    connection->request_bytes =
+        kOpenRequestBytes + (connection->who.encrypted ? kOpenTlsBytes : 0) +
+        claim.copies() * (request.target.size() + request.body.size());
+  }
+  Charge(connection);
+  Shed(connection->id);
+  return unfinished_.contains(id);
+}
+
+void HttpConnections::ChargeResults(RequestId id, size_t bytes) {
+  Connection* connection = Find(id);
+  if (connection == nullptr || connection->result_bytes == bytes) return;
+  connection->result_bytes = bytes;
+  Charge(connection);
+}
+
+void HttpConnections::BeginCall(RequestId id) {
+  Connection* connection = Find(id);
+  if (connection == nullptr) return;
+  connection->in_call = true;
+  if (!std::exchange(connection->may_have_effect, true)) Charge(connection);
+}
+
+void HttpConnections::EndCall(RequestId id) {
+  if (Connection* connection = Find(id)) {
+    connection->in_call = false;
+  } else if (const auto orphan = orphans_.extract(id)) {
+    memory_.Remove(orphan.mapped().value());
+  }
+}
+
+bool HttpConnections::IsBehind(RequestId id) {
+  const Connection* connection = Find(id);
+  return connection != nullptr && connection->waits_for_reader;
+}
+
+HttpConnections::MemoryFigures HttpConnections::MeasureMemory() {
+  RefreshOutputs();
+  return {memory_.total(), memory_.limit(), refusals_};
+}
+
+std::optional<uint64_t> HttpConnections::ChooseVictim(ConnectionId newcomer) {
+  const std::optional<uint64_t> victim = memory_.ChooseVictim(newcomer.value());
+  if (!victim.has_value()) return victim;
+  // The kernel may take this turn's output at once, such as one event for a
+  // thousand subscribers.
+  transport_->Flush();
+  if (Now() < refresh_outputs_at_) return victim;
+  RefreshOutputs();
+  return memory_.ChooseVictim(newcomer.value());
+}
+
+void HttpConnections::Shed(ConnectionId newcomer) {
+  if (std::exchange(shedding_, true)) return;
+  while (const auto victim = long_bodies_.ChooseVictim(newcomer.value())) {
+    Revoke(Find(ConnectionId(*victim)), kTooManyLongBodies);
+  }
+  while (const auto victim = ChooseVictim(newcomer)) {
+    Connection* connection = Find(ConnectionId(*victim));
+    Revoke(connection, connection->claim.DetailOfRefusal());
+  }
+  shedding_ = false;
+}
+
+void HttpConnections::Revoke(Connection* connection,
+                             const std::string& detail) {
+  if (connection->output_bytes > 0 && transport_->Unsent(connection->id) == 0) {
+    return Charge(connection);  // Its client has just read the output.
+  }
+  ++refusals_;
+  transport_->Wake();  // Deadlines change, possibly outside a turn.
+  if (connection->output_bytes > 0 || connection->may_have_effect) {
+    return Abort(connection);
+  }
+  if (connection->state == State::kReading) {
+    return RefuseAndClose(connection, Unavailable(detail));
+  }
+  const RequestId request = connection->request;
+  if (connection->state == State::kServing) {
+    RespondAndClose(request, Unavailable(detail));
+  } else {
+    handler_->OnStreamRefused(request, detail);
+    EndStream(request);
+  }
+  handler_->OnConnectionLost(request);
 }
 
 // ---------------------------------------------------------------- closing
@@ -303,7 +490,11 @@ void HttpConnections::OnClosed(ConnectionId id) {
 
 void HttpConnections::FinishRequest(Connection* connection) {
   unfinished_.erase(connection->request);
-  long_bodies_.erase(connection->id);
+  if (std::exchange(connection->long_body, false)) {
+    long_bodies_.Remove(connection->id.value());
+  }
+  connection->may_have_effect = connection->in_call = false;
+  connection->request_bytes = connection->result_bytes = 0;
   places_.Idle(connection->id, Now());
 }
 
@@ -313,6 +504,7 @@ void HttpConnections::CloseGracefully(Connection* connection) {
   FinishRequest(connection);
   connection->state = State::kClosing;
   connection->reader = RequestReader();
+  Charge(connection);
   transport_->FinishSending(connection->id);
   SetDeadline(connection, Now() + kLinger);
 }
@@ -329,7 +521,15 @@ void HttpConnections::Remove(Connection* connection) {
   transport_->Close(id);
   SetDeadline(connection, raft::Time::Never());
   unfinished_.erase(connection->request);
-  long_bodies_.erase(id);
+  long_bodies_.Remove(id.value());
+  with_output_.erase(id);
+  if (connection->in_call) {
+    orphans_.emplace(connection->request, id);
+    memory_.Set(id.value(),
+                {connection->claim.client, connection->request_bytes});
+  } else {
+    memory_.Remove(id.value());
+  }
   places_.Leave(id);
   connections_.erase(id);
 }

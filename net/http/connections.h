@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -18,9 +19,11 @@
 #include "net/http/cluster_ids.h"
 #include "net/http/connection_slots.h"
 #include "net/http/encode.h"
+#include "net/http/memory_claim.h"
 #include "net/http/request.h"
 #include "net/runtime/tcp_transport.h"
 #include "raft/base/types.h"
+#include "registry/http_api/client_shares.h"
 #include "registry/http_api/dispatcher.h"
 #include "registry/http_api/response.h"
 
@@ -37,20 +40,21 @@ class HttpConnections {
     virtual ~Handler() = default;
     virtual void OnRequest(RequestId id, const ReceivedRequest& received,
                            const OtherSide& who) = 0;
+    // For a large request whose body is still arriving.
+    virtual MemoryClaim ClaimOf(const ReceivedRequest& header,
+                                size_t body_bytes,
+                                const OtherSide& who) const = 0;
     // These are called only for an unfinished request.
     virtual void OnHalfClose(RequestId id) = 0;
     virtual void OnConnectionLost(RequestId id) = 0;
     virtual void OnReaderCaughtUp(RequestId id) = 0;
+    // The handler may send a last event. OnConnectionLost follows.
+    virtual void OnStreamRefused(RequestId id, const std::string& detail) = 0;
   };
 
   // `transport` has TcpOptions::half_close. The pointers outlive this.
   HttpConnections(TcpTransport* transport, Handler* handler, std::string node,
-                  const FrontIds* ids, size_t connections_max)
-      : transport_(transport),
-        handler_(handler),
-        node_(std::move(node)),
-        ids_(ids),
-        places_(connections_max) {}
+                  const FrontIds* ids, size_t connections_max);
 
   // Called by the transport; see TurnHandler.
   void OnTime(raft::Time now);
@@ -70,6 +74,31 @@ class HttpConnections {
   void EndStream(RequestId id);
   // Closes the connection immediately.
   void Drop(RequestId id);
+
+  // The memory that all clients share. These methods ignore a request that is
+  // finished or lost. Only Admit and Shed call the handler.
+  void SetMemoryLimit(uint64_t bytes) { memory_.SetLimit(bytes); }
+  // Charges a request to its client. Returns false if it was refused. Until
+  // then, a request is exempt.
+  bool Admit(RequestId id, const MemoryClaim& claim,
+             const registry::HttpRequest& request);
+  // What the handler keeps of the request's results.
+  void ChargeResults(RequestId id, size_t bytes);
+  // From now on the request may have an effect, so a 503 would be wrong. It
+  // stays charged until EndCall, even if its connection closes.
+  void BeginCall(RequestId id);
+  void EndCall(RequestId id);
+  // Ends requests until no client holds too much. Call it after each response,
+  // because one turn can produce any number of them.
+  void Shed() { Shed(registry::ConnectionId()); }
+  // Whether SendStreamPart has returned false, and the reader is still behind.
+  bool IsBehind(RequestId id);
+  struct MemoryFigures {
+    uint64_t bytes = 0;
+    uint64_t limit = 0;
+    uint64_t refusals = 0;
+  };
+  MemoryFigures MeasureMemory();
 
   // Closes each connection that has an unfinished request and for whose client
   // `refuses` returns true.
@@ -101,6 +130,17 @@ class HttpConnections {
     bool keep_alive = true;
     bool head = false;
     bool http_1_0 = false;
+    bool may_have_effect = false;
+    bool in_call = false;
+    bool long_body = false;  // it is in `long_bodies_`
+    // Of the current request or, between requests, of the previous one.
+    MemoryClaim claim;
+    bool claimed_early = false;  // `claim` is of the unfinished request
+    size_t request_bytes = 0;    // once it has been admitted
+    size_t result_bytes = 0;
+    // The most unsent bytes since there were none, because a buffer is freed
+    // only as a whole. It may be outdated, and omits small responses.
+    size_t output_bytes = 0;
 
     bool chunked() const { return state == State::kHolding && !http_1_0; }
   };
@@ -116,6 +156,14 @@ class HttpConnections {
   void Serve(Connection* connection, const ReceivedRequest& received);
   void RefuseAndClose(Connection* connection,
                       const registry::HttpResponse& refusal);
+  void Send(Connection* connection, std::string bytes);
+  void NoteSentOutput(Connection* connection);
+  void RefreshOutputs();
+  void Charge(Connection* connection);
+  std::optional<uint64_t> ChooseVictim(registry::ConnectionId newcomer);
+  void Shed(registry::ConnectionId newcomer);
+  // May destroy `connection`.
+  void Revoke(Connection* connection, const std::string& detail);
   void FinishRequest(Connection* connection);
   void CloseGracefully(Connection* connection);
   // Both destroy `connection`. Abort also tells the handler that its request is
@@ -131,7 +179,15 @@ class HttpConnections {
   std::map<registry::ConnectionId, Connection> connections_;
   std::map<RequestId, registry::ConnectionId> unfinished_;
   std::set<std::pair<raft::Time, registry::ConnectionId>> deadlines_;
-  std::set<registry::ConnectionId> long_bodies_;
+  // The holdings of both have the IDs of their connections.
+  registry::ClientShares memory_{UINT64_MAX};
+  registry::ClientShares long_bodies_;
+  // The calls that have outlived their connections.
+  std::map<RequestId, registry::ConnectionId> orphans_;
+  std::set<registry::ConnectionId> with_output_;  // see `output_bytes`
+  raft::Time refresh_outputs_at_;
+  bool shedding_ = false;
+  uint64_t refusals_ = 0;
   // Connections that have sent a response and have more input to parse.
   std::vector<registry::ConnectionId> resumed_;
   uint64_t requests_ = 0;

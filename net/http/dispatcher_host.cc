@@ -87,14 +87,22 @@ void DispatcherHost::PerformEffects() {
     }
   }
   performing_ = false;
+  // Not earlier, or a refused request could still have a write in `effects`.
+  connections_->Shed();
 }
 
 void DispatcherHost::Perform(registry::StartClusterCall& effect) {
   const bool in_session =
       std::holds_alternative<registry::Operation>(effect.body);
+  connections_->ChargeResults(effect.request, effect.kept_bytes);
+  if (!std::holds_alternative<registry::ReadRequest>(effect.body)) {
+    connections_->BeginCall(effect.request);
+  }
   clients_->Start(
       effect.secret, in_session, std::move(effect.body),
-      [this, call = effect.call](const registry::CallResult& result) {
+      [this, call = effect.call,
+       request = effect.request](const registry::CallResult& result) {
+        connections_->EndCall(request);
         OnCallResult(call, result);
       },
       effect.timeout);

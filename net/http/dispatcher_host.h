@@ -33,6 +33,8 @@ class DispatcherHost : private registry::RequestEntropy {
   // See RequestDispatcher.
   void SetClusterVersion(raft::Version version);
   void ForgetCluster() { dispatcher_.ForgetCluster(); }
+  size_t cached_sessions() const { return dispatcher_.cached_sessions(); }
+  void ForgetSessions() { dispatcher_.ForgetSessions(); }
   void OnRequest(registry::HttpRequestId id,
                  const registry::HttpRequest& request,
                  const registry::HttpTarget& target);

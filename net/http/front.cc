@@ -23,6 +23,7 @@
 #include "net/http/header_checks.h"
 #include "net/http/local_routes.h"
 #include "net/http/member_survey.h"
+#include "net/http/memory_claim.h"
 #include "net/http/subscriptions.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
@@ -41,6 +42,9 @@ using registry::HttpTarget;
 constexpr size_t kPlacesForHealth = 64;
 // The client needs the rest of its time for another node.
 constexpr raft::Duration kConfirmClusterTimeout = raft::Millis(1'000);
+// However large the machine is, requests and responses get no more than this.
+constexpr uint64_t kMessageMemoryMax = 1 << 30;
+constexpr uint64_t kCachedSessionBytes = 256;
 
 TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
   return {.accepted_clients_max = options.connections_max + kPlacesForHealth,
@@ -65,11 +69,6 @@ registry::ClientOptions ClientOptionsOf(const HttpFrontOptions& options,
   client.in_flight_max = 512;
   client.waiting_max = 2 * options.connections_max;
   return client;
-}
-
-bool IsCall(const HttpTarget& target) {
-  const std::vector<std::string>& path = target.path;
-  return path.size() > 1 && path[0] == "v1" && path[1] == "calls";
 }
 
 HttpResponse OtherClusterRefusal() {
@@ -118,7 +117,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
         dispatcher_(&connections_, &clients_, &self_, options.lease_only,
                     [this] { transport_.Wake(); }),
         subscriptions_(&connections_, &clients_, &calls_, &self_,
-                       [this] { transport_.Wake(); }) {}
+                       [this] { transport_.Wake(); }) {
+    LimitMemory();
+  }
 
   absl::Status Listen() {
     absl::StatusOr<std::string> taken =
@@ -160,6 +161,11 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
       calls_.SetAccounts(figures.accounts);
       SetIds({figures.status.cluster, figures.founding});
       dispatcher_.SetClusterVersion(figures.status.version);
+      LimitMemory();
+      const auto memory = connections_.MeasureMemory();
+      figures.http_bytes = memory.bytes;
+      figures.http_limit_bytes = memory.limit;
+      figures.http_refusals = memory.refusals;
       self_.Hear(std::move(figures), Now());
     });
   }
@@ -222,6 +228,36 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     std::exchange(calls_finished_, nullptr)();
   }
 
+  // The caches of sessions get up to a quarter of the memory.
+  void LimitMemory() {
+    const uint64_t all = std::min<uint64_t>(
+        options_.memory_bytes,
+        kMessageMemoryMax +
+            options_.connections_max * (kOpenRequestBytes + kOpenTlsBytes));
+    uint64_t cached = kCachedSessionBytes * (dispatcher_.cached_sessions() +
+                                             calls_.cached_sessions());
+    if (cached > all / 4) {
+      dispatcher_.ForgetSessions();
+      calls_.ForgetSessions();
+      cached = 0;
+    }
+    connections_.SetMemoryLimit(all - cached);
+  }
+
+  MemoryClaim ClaimOf(const ReceivedRequest& header, size_t body_bytes,
+                      const OtherSide& who) const override {
+    std::string_view account;
+    if (admission_.StatusOf(header.request.secret, &account) !=
+        SecretStatus::kAccount) {
+      account = "";
+    }
+    const auto target = registry::ParseTarget(header.request.target);
+    return {PayerOf(account, who.host),
+            target.ok()
+                ? KindOfClaim(header.request.method, *target, body_bytes)
+                : MemoryClaim::Kind::kOther};
+  }
+
   void CountRequest(const OtherSide& who, std::string_view account) {
     const std::lock_guard lock(load_mutex_);
     ++load_.requests;
@@ -254,6 +290,10 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
                   registry::Error::kUnavailable,
                   "this member has no room for more connections"));
     }
+    const MemoryClaim claim{
+        PayerOf(secret == SecretStatus::kAccount ? account : "", who.host),
+        KindOfClaim(request.method, *target, request.body.size())};
+    if (!connections_.Admit(id, claim, request)) return;
     if (const auto page = ServeErrorPage(request, *target)) {
       return connections_.Respond(id, *page);
     }
@@ -289,6 +329,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   void OnReaderCaughtUp(HttpRequestId id) override {
     dispatcher_.OnReaderCaughtUp(id);
     subscriptions_.OnReaderCaughtUp(id);
+  }
+  void OnStreamRefused(HttpRequestId id, const std::string& detail) override {
+    subscriptions_.OnStreamRefused(id, detail);
   }
 
   void SetIds(const registry::ClusterIds& ids) {
@@ -409,14 +452,17 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     HttpCall& call = std::get<HttpCall>(called);
     if (call.subscribes) return subscriptions_.OnRequest(id, std::move(call));
     const bool to_actor = call.target.method.has_value();
+    connections_.BeginCall(id);
     calls_.Call(std::move(call),
                 [this, id, to_actor](const HttpResponse& response) {
+                  connections_.EndCall(id);
                   if (to_actor) self_.CountActorCall(response.status);
                   self_.Count(response.status, std::nullopt);
                   if (calls_.stopping()) {
                     return connections_.RespondAndClose(id, response);
                   }
                   connections_.Respond(id, response);
+                  connections_.Shed();
                 });
   }
 

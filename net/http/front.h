@@ -5,6 +5,7 @@
 #define RAREGISTRY_NET_HTTP_FRONT_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -46,6 +47,8 @@ struct HttpFrontOptions {
   size_t descriptor_max = SIZE_MAX;  // see TcpOptions
   registry::ClusterIds ids = {};     // as far as known before the first Tell
   bool lease_only = false;           // see RequestDispatcher
+  // The memory for all open requests and unread responses; see HttpMemoryOf.
+  uint64_t memory_bytes = UINT64_MAX;
 };
 
 class HttpFront {

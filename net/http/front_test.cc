@@ -13,6 +13,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "net/http/connection_slots.h"
+#include "net/http/memory_claim.h"
 #include "net/runtime/address.h"
 
 namespace raregistry::net {
@@ -24,14 +25,21 @@ using testing::HasSubstr;
 
 class Visitor {
  public:
-  explicit Visitor(const std::string& address) : socket_(io_) {
+  explicit Visitor(const std::string& address, const char* from = "127.0.0.1")
+      : socket_(io_, tcp::endpoint(asio::ip::make_address(from), 0)) {
     const Address at = *ParseAddress(address);
     socket_.connect({asio::ip::make_address(at.host), at.port});
   }
   void Ask(const std::string& path, const std::string& headers = "") {
-    asio::write(socket_, asio::buffer("GET " + path +
-                                      " HTTP/1.1\r\nHost: localhost\r\n" +
-                                      headers + "\r\n"));
+    Write("GET " + path + " HTTP/1.1\r\nHost: localhost\r\n" + headers +
+          "\r\n");
+  }
+  void Write(const std::string& bytes) {
+    asio::write(socket_, asio::buffer(bytes));
+  }
+  void Reset() {
+    socket_.set_option(asio::socket_base::linger(true, 0));
+    socket_.close();
   }
   // Reads the next bytes. An empty result means that the connection is closed.
   std::string Hear() {
@@ -157,6 +165,111 @@ TEST_F(ExpectedClusterTest, ANewFoundingIdEndsAWaitingRequest) {
   EXPECT_THAT(waiter.Hear(), HasSubstr("200 OK"));
   Report(0xf2);
   EXPECT_EQ(waiter.Hear(), "");
+}
+
+// A front that reaches no member, so admitted requests stay open.
+class FrontMemoryTest : public testing::Test {
+ protected:
+  static constexpr char kStream[] = "/v1/calls/t/k?method=m&output=stream";
+  static constexpr char kCall[] = "/v1/calls/t/k?method=m&timeout=60s";
+  static constexpr char kTooMuch[] = "holds too much of the node's memory";
+  static constexpr char kGreedy[] = "127.0.0.1";
+  static constexpr char kModest[] = "127.0.0.2";
+
+  void SetUp() override {
+    auto started = HttpFront::Start({.listen = "127.0.0.1:0",
+                                     .data_dir = "/",
+                                     .endpoints = {"127.0.0.1:1"},
+                                     .syncs = &syncs_,
+                                     .memory_bytes = 30 << 20});
+    ASSERT_TRUE(started.ok());
+    front_ = *std::move(started);
+  }
+  uint64_t Metric(const std::string& name) {
+    front_->Tell({});
+    Visitor visitor(front_->address());
+    visitor.Ask("/metrics", "Connection: close\r\n");
+    std::string page;
+    for (std::string part; !(part = visitor.Hear()).empty();) page += part;
+    const std::string line = "\nraregistry_http_" + name + " ";
+    return std::stoull(page.substr(page.find(line) + line.size()));
+  }
+  // Sends a header. The response is 100 if the front has room for the body.
+  std::string Announce(const std::string& path, const char* from,
+                       size_t bytes) {
+    visitors_.push_back(std::make_unique<Visitor>(front_->address(), from));
+    visitors_.back()->Write("POST " + path +
+                            " HTTP/1.1\r\nHost: localhost\r\nExpect: "
+                            "100-continue\r\nContent-Length: " +
+                            std::to_string(bytes) + "\r\n\r\n");
+    return visitors_.back()->Hear();
+  }
+  // Returns the first refusal.
+  std::string Fill(const std::string& path, size_t bytes) {
+    while (true) {
+      std::string response = Announce(path, kGreedy, bytes);
+      if (!response.starts_with("HTTP/1.1 100")) return response;
+      visitors_.back()->Write(std::string(bytes, 'x'));
+    }
+  }
+  // The precondition makes the front respond without the cluster.
+  std::string Put(const std::string& path, const char* from) {
+    Visitor visitor(front_->address(), from);
+    visitor.Write("PUT " + path +
+                  " HTTP/1.1\r\nHost: localhost\r\nIf-Match: \"1\"\r\n\r\n");
+    return visitor.Hear();
+  }
+
+  const DurationHistogram syncs_{};
+  std::unique_ptr<HttpFront> front_;
+  std::vector<std::unique_ptr<Visitor>> visitors_;
+};
+
+TEST_F(FrontMemoryTest, AGreedySubscriberMakesRoom) {
+  EXPECT_THAT(Fill(kStream, 900'000), HasSubstr(kTooMuch));
+  ASSERT_EQ(visitors_.size(), 11U);
+  EXPECT_THAT(Put("/v1/metadata/registry/key", kGreedy), HasSubstr("412 Pre"));
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_THAT(Announce(kStream, kModest, 900'000), HasSubstr("100 Continue"));
+  }
+  EXPECT_LT(Metric("bytes"), 30U << 20);
+  EXPECT_EQ(Metric("refusals_total"), 3U);
+  for (const auto& visitor : visitors_) visitor->Reset();
+  while (Metric("bytes") > 0) {
+  }
+}
+
+TEST_F(FrontMemoryTest, CallsOutliveTheirConnectionsAndRenewalsPass) {
+  EXPECT_THAT(Fill(kCall, 900'000), HasSubstr("did not relay the call"));
+  EXPECT_THAT(Fill(kCall, 60'000), HasSubstr(kTooMuch));
+  // Even these are refused, when the room for small requests is used up.
+  while (
+      Put("/v1/metadata/registry/key", kGreedy).starts_with("HTTP/1.1 412")) {
+    visitors_.push_back(std::make_unique<Visitor>(front_->address()));
+    visitors_.back()->Write(std::string("POST ") + kCall +
+                            " HTTP/1.1\r\nHost: localhost\r\n\r\n");
+  }
+  EXPECT_THAT(Put("/v1/sessions/s", kGreedy), HasSubstr("412 Pre"));
+  EXPECT_THAT(Put("/v1/metadata/registry/key", kModest), HasSubstr("412 Pre"));
+  for (const auto& visitor : visitors_) visitor->Reset();
+  Metric("bytes");
+  EXPECT_THAT(Announce(kCall, kGreedy, 900'000), HasSubstr(kTooMuch));
+}
+
+TEST(MemoryClaimTest, OnlySmallRenewalsAndReleasesAreExempt) {
+  const auto exempt = [](const char* method, const char* target,
+                         size_t bytes = 0) {
+    return KindOfClaim(method, *registry::ParseTarget(target), bytes) ==
+           MemoryClaim::Kind::kExempt;
+  };
+  EXPECT_TRUE(exempt("PUT", "/v1/sessions/s?ttl=5s&hold"));
+  EXPECT_TRUE(exempt("DELETE", "/v1/sessions/s"));
+  EXPECT_TRUE(exempt("PUT", "/v1/names/r/k?session=s", 100));
+  EXPECT_TRUE(exempt("DELETE", "/v1/names/r/k?session=s"));
+  EXPECT_FALSE(exempt("PUT", "/v1/sessions/s", 60'000));
+  EXPECT_TRUE(exempt("PUT", "/v1/names/r/k?session=s&wait=30s"));
+  EXPECT_FALSE(exempt("PUT", "/v1/names/r/k?hold"));
+  EXPECT_FALSE(exempt("GET", "/v1/sessions"));
 }
 
 TEST(PlacesTest, TheAddressWithMostConnectionsMakesRoom) {

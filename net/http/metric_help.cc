@@ -46,6 +46,11 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "The value is 2 if there is enough space, 1 if new names are refused, or "
      "0 if the node cannot write its Raft log."},
     {"raregistry_has_leader", "Whether this node knows the current leader."},
+    {"raregistry_http_bytes", "The memory that HTTP clients hold."},
+    {"raregistry_http_limit_bytes", "The memory that HTTP clients may hold."},
+    {"raregistry_http_refusals_total",
+     "The number of HTTP requests and connections that were ended to free "
+     "memory."},
     {"raregistry_leader", "Whether this node is the leader."},
     {"raregistry_leader_changes_total",
      "How often this node has seen the leader change."},

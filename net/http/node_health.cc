@@ -191,6 +191,9 @@ void AddWork(const NodeMetrics& figures, Exposition* out) {
            static_cast<int>(figures.status.short_of_memory));
   out->Add("raregistry_state_bytes", "gauge", figures.state_bytes);
   out->Add("raregistry_state_limit_bytes", "gauge", figures.state_limit_bytes);
+  out->Add("raregistry_http_bytes", "gauge", figures.http_bytes);
+  out->Add("raregistry_http_limit_bytes", "gauge", figures.http_limit_bytes);
+  out->Add("raregistry_http_refusals_total", "counter", figures.http_refusals);
   for (const auto& [peer, time] : figures.round_trips) {
     out->Add("raregistry_peer_round_trip_seconds", "gauge",
              SecondsText(static_cast<uint64_t>(time.value())),

@@ -47,6 +47,10 @@ struct NodeMetrics {
   uint64_t open_requests = 0;  // counted as received, but without a result
   uint64_t state_bytes = 0;
   uint64_t state_limit_bytes = 0;
+  // The front fills in these three.
+  uint64_t http_bytes = 0;
+  uint64_t http_limit_bytes = 0;
+  uint64_t http_refusals = 0;
   uint64_t past_bytes = 0;
   raft::Duration past_coverage = {};
   // By actor type. Types without messages are omitted.

@@ -25,6 +25,10 @@ using BeastRequest = http::request<http::string_body>;
 using registry::HttpResponse;
 using registry::Refusal;
 
+// A larger buffer shrinks with its content, because a connection can stay open
+// for days after its only large request.
+constexpr size_t kKeptBufferBytes = 1 << 10;
+
 // The first line with this name.
 std::string Field(const BeastRequest& message, const char* name) {
   return std::string(message[name]);
@@ -215,6 +219,7 @@ struct RequestReader::Parser {
 
   BeastParser beast;
   ReceivedRequest received;  // filled when the header is complete
+  size_t header_bytes = 0;
   bool owes_continue = false;
 };
 
@@ -256,6 +261,7 @@ std::optional<HttpResponse> RequestReader::Parse() {
     const size_t taken =
         parser.put(boost::asio::buffer(bytes_.data(), bytes_.size()), error);
     bytes_.erase(0, taken);
+    if (!had_header) parser_->header_bytes += taken;
     if (error && error != http::error::need_more) return RefusalOf(error);
     if (!had_header && parser.is_header_done()) {
       if (auto refusal = ReadHeader(parser, &parser_->received)) return refusal;
@@ -278,6 +284,9 @@ RequestReader::Result RequestReader::Next(ReceivedRequest* received) {
     refusal_ = *std::move(refusal);
     return Result::kRefused;
   }
+  if (bytes_.capacity() > kKeptBufferBytes + 2 * bytes_.size()) {
+    bytes_.shrink_to_fit();
+  }
   if (!parser_->beast.is_done()) return Result::kNeedMore;
   *received = std::move(parser_->received);
   received->request.body = std::move(parser_->beast.get().body());
@@ -298,6 +307,19 @@ bool RequestReader::in_body() const { return parser_->beast.is_header_done(); }
 
 size_t RequestReader::body_bytes() const {
   return parser_->beast.get().body().size();
+}
+
+const ReceivedRequest& RequestReader::header() const {
+  return parser_->received;
+}
+
+// Beast reserves the announced length at once.
+size_t RequestReader::expected_body_bytes() const {
+  return in_body() ? parser_->beast.content_length().value_or(body_bytes()) : 0;
+}
+
+size_t RequestReader::input_bytes() const {
+  return bytes_.size() + parser_->header_bytes + expected_body_bytes();
 }
 
 bool RequestReader::TakeContinue() {

@@ -56,6 +56,11 @@ class RequestReader {
   bool in_body() const;
   size_t body_bytes() const;  // so far
   size_t buffered() const { return bytes_.size(); }
+  // These two describe the unfinished request, if in_body().
+  const ReceivedRequest& header() const;
+  size_t expected_body_bytes() const;
+  // The unfinished request with its announced body, and any later input.
+  size_t input_bytes() const;
 
  private:
   struct Parser;

@@ -1,5 +1,6 @@
 #include "net/http/subscriptions.h"
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -31,6 +32,11 @@ void HttpSubscriptions::Postpone(registry::HttpRequestId id,
   connections_->EndStream(id);
 }
 
+void HttpSubscriptions::OnStreamRefused(registry::HttpRequestId id,
+                                        const std::string& detail) {
+  Postpone(id, {.error = registry::Error::kUnavailable, .text = detail});
+}
+
 void HttpSubscriptions::OnRequest(registry::HttpRequestId id, HttpCall call) {
   streams_.Add(id);
   secrets_[id] = call.secret;
@@ -38,7 +44,7 @@ void HttpSubscriptions::OnRequest(registry::HttpRequestId id, HttpCall call) {
     guarded_.insert(id);
     if (calls_->stopping()) return OnNodeStops();
   }
-  const registry::Subscribe subscribe{
+  registry::Subscribe subscribe{
       .subscription = registry::SubscriptionId(id.value()),
       .type = call.target.registry,
       .key = call.target.key,
@@ -46,18 +52,18 @@ void HttpSubscriptions::OnRequest(registry::HttpRequestId id, HttpCall call) {
       .request = std::move(call.message),
       .host_crashes_max = call.target.host_crashes_max,
       .after_crash = call.after_crash};
-  calls_->Authorize(
-      call, [this, id, subscribe](const registry::MessageDone& verdict) {
-        using Kind = registry::SubscriptionChanged::Kind;
-        if (!streams_.contains(id)) return;
-        if (verdict.error == registry::Error::kOk) {
-          return clients_->Subscribe(secrets_.at(id), subscribe);
-        }
-        if (verdict.error == registry::Error::kUnavailable) {
-          return Postpone(id, verdict);
-        }
-        OnChanged({{subscribe.subscription}, Kind::kEnded, verdict});
-      });
+  calls_->Authorize(call, [this, id, subscribe = std::move(subscribe)](
+                              const registry::MessageDone& verdict) mutable {
+    using Kind = registry::SubscriptionChanged::Kind;
+    if (!streams_.contains(id)) return;
+    if (verdict.error == registry::Error::kOk) {
+      return clients_->Subscribe(secrets_.at(id), std::move(subscribe));
+    }
+    if (verdict.error == registry::Error::kUnavailable) {
+      return Postpone(id, verdict);
+    }
+    OnChanged({{subscribe.subscription}, Kind::kEnded, verdict});
+  });
 }
 
 void HttpSubscriptions::OnNodeStops() {
@@ -79,14 +85,24 @@ void HttpSubscriptions::OnChanged(
   }
   const raft::Time now = Now();
   const auto event = std::make_shared<registry::SubscriptionEvent>(changed);
+  const auto is_behind = [this](registry::SubscriptionId subscription) {
+    return connections_->IsBehind(
+        registry::HttpRequestId(subscription.value()));
+  };
+  // The readers that are behind keep one copy of the event together.
+  const size_t behind = std::ranges::count_if(changed.subscriptions, is_behind);
   for (const registry::SubscriptionId subscription : changed.subscriptions) {
     const registry::HttpRequestId id(subscription.value());
+    if (behind > 0 && is_behind(subscription)) {
+      connections_->ChargeResults(id, event->bytes.size() / behind);
+    }
     streams_.OnEvent(id, event, now);
     if (event->last) {
       secrets_.erase(id);
       guarded_.erase(id);
     }
     PerformEffects();
+    connections_->Shed();
   }
   wake_();  // Streams and connections may have new deadlines.
 }
@@ -100,6 +116,8 @@ void HttpSubscriptions::OnConnectionLost(registry::HttpRequestId id) {
 }
 
 void HttpSubscriptions::OnReaderCaughtUp(registry::HttpRequestId id) {
+  if (!streams_.contains(id)) return;
+  connections_->ChargeResults(id, 0);
   streams_.SetPaused(id, false, Now());
   PerformEffects();
 }

@@ -28,6 +28,7 @@ class HttpSubscriptions {
   // These ignore other requests.
   void OnConnectionLost(registry::HttpRequestId id);
   void OnReaderCaughtUp(registry::HttpRequestId id);
+  void OnStreamRefused(registry::HttpRequestId id, const std::string& detail);
   void OnTime();
   // Follows HttpCalls::RefuseNewCalls.
   void OnNodeStops();

@@ -204,6 +204,10 @@ void TcpTransport::Impl::MarkDirty(const ConnectionPtr& connection) {
 
 void TcpTransport::Impl::Write() {
   in_turn_ = false;
+  Flush();
+}
+
+void TcpTransport::Impl::Flush() {
   for (const ConnectionPtr& connection : dirty_) {
     connection->in_dirty = false;
     if (connection->open) WriteTo(connection);

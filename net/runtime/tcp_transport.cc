@@ -416,6 +416,8 @@ void TcpTransport::ResetOnClose(ConnectionId connection) {
   impl_->ResetOnClose(connection);
 }
 
+void TcpTransport::Flush() { impl_->Flush(); }
+
 void TcpTransport::Wake() { impl_->Wake(); }
 
 void TcpTransport::Shutdown() { impl_->Shutdown(); }

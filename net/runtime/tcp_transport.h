@@ -136,6 +136,8 @@ class TcpTransport : public registry::Transport {
   void FinishSending(registry::ConnectionId connection);
   // The connection will end with a reset, also if this process is killed.
   void ResetOnClose(registry::ConnectionId connection);
+  // Writes the bytes of Send now, instead of at the end of the turn.
+  void Flush();
   // Gives the handler a turn, after another handler has changed its deadline.
   void Wake();
 

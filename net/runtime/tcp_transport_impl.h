@@ -61,6 +61,7 @@ class TcpTransport::Impl : public Participant,
   void FinishSending(registry::ConnectionId id);
   void ResetOnClose(registry::ConnectionId id);
   void Close(registry::ConnectionId id);
+  void Flush();
   void Wake() { loop_->Activate(this); }
 
   void OnSocketEvent(uint64_t key, uint32_t flags) override;

@@ -206,6 +206,7 @@ absl::Status Server::Impl::OpenFront() {
   http.access = gates->http_door();
   http.connections_max = limit.http;
   http.descriptor_max = limit.http_descriptor_max;
+  http.memory_bytes = options.http_memory;
   http.lease_only = options.replica.lease_only;
   for (const MemberStatus& member : options.replica.members) {
     const bool own = member.node == options.self;

@@ -74,6 +74,7 @@ struct ServerOptions {
   // See ConnectionResources.
   size_t max_connections = 0;
   uint64_t memory_limit = 0;
+  uint64_t http_memory = UINT64_MAX;  // see HttpFrontOptions::memory_bytes
   // The limits of the archive of past states. 0 in either deletes the archive.
   raft::Duration past_age;
   uint64_t past_bytes = 0;

@@ -16,6 +16,7 @@ namespace {
 constexpr uint64_t kProcessBytes = 16 << 20;
 constexpr uint64_t kSnapshotBytesMin = 1 << 20;
 constexpr uint64_t kHistoryBytesMin = 1 << 20;
+constexpr uint64_t kHttpBytesMin = 8 << 20;
 // The size of the in-memory Raft log, in multiples of Limits::snapshot_bytes.
 // The next snapshot starts after at most twice that size, and the entries of
 // the previous snapshot stay in memory until then.
@@ -54,6 +55,10 @@ uint64_t BufferBytes(const registry::ReplicaOptions& options,
          options.raft_limits.uncommitted_bytes +
          options.all_client_queues_bytes_max +
          followers * options.peer_queue_bytes_max;
+}
+
+uint64_t ProcessAndLogBytes(const registry::ReplicaOptions& options) {
+  return kProcessBytes + kLogShare * options.limits.snapshot_bytes;
 }
 
 // The shares fit into `spare` together, for a leader of five members.
@@ -111,7 +116,7 @@ uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
   *snapshot = std::max(std::min(*snapshot, limit / 32), kSnapshotBytesMin);
   uint64_t* const surge = &options->limits.snapshot_surge_bytes;
   *surge = std::max(std::min(*surge, limit / 32), kSnapshotBytesMin);
-  const uint64_t taken = kProcessBytes + kLogShare * *snapshot;
+  const uint64_t taken = ProcessAndLogBytes(*options);
   // The heap takes a fifth more than what the state counts (500,000 names). At
   // least something: 0 would mean that there is no limit.
   options->memory = limit > taken ? (limit - taken) / 6 * 5 : 1;
@@ -131,6 +136,15 @@ uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
       std::min(excess, *history - std::min(*history, kHistoryBytesMin));
   *history -= cut;
   return excess - cut;
+}
+
+// The last quarter is for the history and the unread responses of C++ clients.
+uint64_t HttpMemoryOf(uint64_t limit, uint64_t feature_bytes,
+                      const registry::ReplicaOptions& options) {
+  const uint64_t half =
+      (limit - std::min(limit, ProcessAndLogBytes(options))) / 2;
+  const uint64_t spare = half - std::min(half, feature_bytes);
+  return std::max(spare / 4 * 3, kHttpBytesMin);
 }
 
 }  // namespace raregistry::net

@@ -22,6 +22,11 @@ uint64_t MemoryLimit(const std::string& root = "");
 uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
                          registry::ReplicaOptions* options);
 
+// The memory for HTTP clients, given the `options` that TakeMemoryLimit has
+// set. It is most of what the buffers have together, and overlaps their shares.
+uint64_t HttpMemoryOf(uint64_t limit, uint64_t feature_bytes,
+                      const registry::ReplicaOptions& options);
+
 }  // namespace raregistry::net
 
 #endif  // RAREGISTRY_NET_SETUP_MEMORY_LIMIT_H_

@@ -95,6 +95,10 @@ TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
             options.all_client_queues_bytes_max +
             kFollowers * options.peer_queue_bytes_max,
         limit);
+    EXPECT_LE(process_and_log + state + kFeatures + limits.history_bytes +
+                  options.all_client_queues_bytes_max +
+                  HttpMemoryOf(limit, kFeatures, options),
+              limit);
   }
 }
 

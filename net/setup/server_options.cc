@@ -113,6 +113,8 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
                              ? static_cast<uint64_t>(config.memory_mib) << 20
                              : MemoryLimit();
   TakeMemoryLimit(options.memory_limit, FeatureBytes(config), &options.replica);
+  options.http_memory =
+      HttpMemoryOf(options.memory_limit, FeatureBytes(config), options.replica);
   if (config.cluster_version > 0) {
     options.replica.versions.allows =
         raft::Version(static_cast<uint32_t>(config.cluster_version));

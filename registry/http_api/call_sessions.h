@@ -46,6 +46,7 @@ class CallSessions {
                 raft::Time now);
   // The session may have ended, so its next call is checked again.
   void Forget(SessionId session) { checked_.erase(session); }
+  size_t size() const { return checked_.size(); }
 
  private:
   // An entry may outlive its session, whose writes the cluster then refuses.

@@ -63,8 +63,11 @@ void RequestDispatcher::Advance(HttpRequestId id, Request* request,
     if (exchange.when() > now) {
       wake = std::min(wake, exchange.when());
     } else {
-      request->call =
-          StartCall(request->secret, exchange.next(), exchange.timeout());
+      request->call = StartCall({.secret = request->secret,
+                                 .body = exchange.next(),
+                                 .timeout = exchange.timeout(),
+                                 .request = id,
+                                 .kept_bytes = exchange.kept_bytes()});
       request_of_call_.emplace(*request->call, id);
     }
   }
@@ -78,12 +81,11 @@ void RequestDispatcher::SetWake(HttpRequestId id, Request* request,
   if (at != raft::Time::Never()) wakes_.emplace(at, id);
 }
 
-ClusterCallId RequestDispatcher::StartCall(const std::string& secret,
-                                           CallBody body,
-                                           raft::Duration timeout) {
-  timeout = TimeoutOf(body, timeout, knowledge_.cluster_version());
-  effects_.emplace_back(
-      StartClusterCall{++last_call_, secret, std::move(body), timeout});
+ClusterCallId RequestDispatcher::StartCall(StartClusterCall start) {
+  start.call = ++last_call_;
+  start.timeout =
+      TimeoutOf(start.body, start.timeout, knowledge_.cluster_version());
+  effects_.emplace_back(std::move(start));
   return last_call_;
 }
 
@@ -197,8 +199,9 @@ void RequestDispatcher::OnTime(raft::Time now) {
   while (!due_cleanups_.empty() && due_cleanups_.begin()->first <= now) {
     Cleanup cleanup =
         std::move(due_cleanups_.extract(due_cleanups_.begin()).mapped());
-    const ClusterCallId call =
-        StartCall(cleanup.secret, cleanup.operation, kCallTimeout);
+    const ClusterCallId call = StartCall({.secret = cleanup.secret,
+                                          .body = cleanup.operation,
+                                          .timeout = kCallTimeout});
     running_cleanups_.emplace(call, std::move(cleanup));
   }
 }

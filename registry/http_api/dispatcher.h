@@ -39,6 +39,8 @@ struct StartClusterCall {
   std::string secret;
   CallBody body;
   raft::Duration timeout;
+  HttpRequestId request = {};  // 0: a cleanup
+  size_t kept_bytes = 0;       // see HttpExchange
 };
 // The complete response. The request is finished.
 struct SendResponse {
@@ -95,6 +97,9 @@ class RequestDispatcher {
   }
   // The node now belongs to another cluster, with other session IDs.
   void ForgetCluster() { knowledge_ = {}; }
+  // The cache of sessions only saves calls, so the host may clear it.
+  size_t cached_sessions() const { return knowledge_.session_count(); }
+  void ForgetSessions() { knowledge_.ForgetSessions(); }
 
   // A HEAD request never begins a stream.
   void OnRequest(HttpRequestId id, const HttpRequest& request,
@@ -143,8 +148,7 @@ class RequestDispatcher {
   void OnExchangeResult(HttpRequestId id, const CallResult& result,
                         raft::Time now);
   void Finish(HttpRequestId id, ExchangeEnd end, raft::Time now);
-  ClusterCallId StartCall(const std::string& secret, CallBody body,
-                          raft::Duration timeout);
+  ClusterCallId StartCall(StartClusterCall start);
 
   RequestEntropy* const entropy_;
   const bool lease_only_;

@@ -42,6 +42,7 @@ class EventStreamExchange final : public ReadExchange {
   std::optional<HttpResponse> Take(const CallResult& result,
                                    raft::Time now) override;
   bool waited() const override { return true; }
+  size_t kept_bytes() const override { return BytesOfPage(page_); }
   bool streams() const override { return true; }
   std::string TakeParts() override { return std::exchange(events_, {}); }
 

@@ -2,6 +2,7 @@
 #ifndef RAREGISTRY_REGISTRY_HTTP_API_EXCHANGE_H_
 #define RAREGISTRY_REGISTRY_HTTP_API_EXCHANGE_H_
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -39,6 +40,9 @@ class HttpExchange {
 
   // Whether the client asked to wait, so that the latency is not meaningful.
   virtual bool waited() const { return false; }
+
+  // The memory of the earlier results that the exchange has kept.
+  virtual size_t kept_bytes() const { return 0; }
 
   // Whether the response is a stream. After each Take, TakeParts then returns
   // its next bytes, and a response from Take ends the stream.

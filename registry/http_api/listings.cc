@@ -15,19 +15,24 @@ namespace {
 // How much output=value collects before it refuses the request.
 constexpr size_t kValueLinesBytesMax = 64 << 20;
 constexpr size_t kTargetsMax = 100'000;
+constexpr size_t kTargetSyntaxBytes = 90;
 
 // An error on any page is the response.
 class Listing : public ReadExchange {
  protected:
   using ReadExchange::ReadExchange;
   virtual std::optional<HttpResponse> OnPage(const ReadReply& page) = 0;
+  void Keep(size_t bytes) { kept_bytes_ += bytes; }
 
  private:
+  size_t kept_bytes() const final { return kept_bytes_; }
   std::optional<HttpResponse> OnReply(const ReadReply& reply,
                                       raft::Time) final {
     if (reply.error != Error::kOk) return RespondWithError(reply);
     return OnPage(reply);
   }
+
+  size_t kept_bytes_ = 0;
 };
 
 class RegistriesRead final : public Listing {
@@ -55,6 +60,7 @@ class SessionsRead final : public Listing {
 
  private:
   std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    Keep(BytesOfPage(page));
     AddIdentities(page.identities, &identities_);
     sessions_.insert(sessions_.end(), page.sessions.begin(),
                      page.sessions.end());
@@ -78,6 +84,7 @@ class TargetsRead final : public ReadExchange {
     json_.BeginArray();
     ReadPage();
   }
+  size_t kept_bytes() const override { return bytes_; }
 
  private:
   std::nullopt_t ReadPage() {
@@ -115,6 +122,8 @@ class TargetsRead final : public ReadExchange {
       return;
     }
     ++targets_;
+    bytes_ += kTargetSyntaxBytes + address->size() + query().registry.size() +
+              key.size();
     json_.BeginObject().Key("targets").BeginArray().Text(*address).EndArray();
     json_.Key("labels").BeginObject();
     json_.Key("__meta_raregistry_registry").Text(LabelOf(query().registry));
@@ -129,6 +138,7 @@ class TargetsRead final : public ReadExchange {
 
   ListCursor cursor_;
   JsonWriter json_;
+  size_t bytes_ = 0;  // of `json_`
   size_t targets_ = 0;
   size_t left_out_ = 0;
 };
@@ -165,9 +175,11 @@ class NamesRead final : public Listing {
 
   // Lines have no room for `next`, so the list is complete or refused.
   std::optional<HttpResponse> OnPageOfValues(const ReadReply& page) {
+    const size_t before = lines_.bytes();
     for (const Registration& one : page.registrations) {
       lines_.AddIfOneLine(one.value);
     }
+    Keep(lines_.bytes() - before);
     if (lines_.bytes() > kValueLinesBytesMax) {
       return Refusal(
           413,
@@ -234,7 +246,9 @@ class KeysRead final : public Listing {
     if (ByRange() && !cursor_.Pass(query().registry, page)) return ReadRange();
     revisions_.push_back(page.revision);
     for (const std::string& key : page.keys) {
-      if (key.starts_with(query().prefix)) keys_.push_back(key);
+      if (!key.starts_with(query().prefix)) continue;
+      Keep(sizeof(key) + key.size());
+      keys_.push_back(key);
     }
     if (!page.more || page.keys.empty()) {
       return Respond(WriteKeysFields, query().registry, revisions_, keys_);
@@ -265,6 +279,7 @@ class QueueRead final : public Listing {
 
  private:
   std::optional<HttpResponse> OnPage(const ReadReply& page) override {
+    Keep(BytesOfPage(page));
     AddIdentities(page.identities, &identities_);
     waiting_.insert(waiting_.end(), page.registrations.begin(),
                     page.registrations.end());

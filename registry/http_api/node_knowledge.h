@@ -45,6 +45,8 @@ class NodeKnowledge {
     sessions_[name] = session;
   }
   void ForgetSession(const std::string& name) { sessions_.erase(name); }
+  void ForgetSessions() { sessions_.clear(); }
+  size_t session_count() const { return sessions_.size(); }
 
   // The registry had this kind at the revision `at`.
   void RememberKind(const std::string& registry, RegistryKind kind,

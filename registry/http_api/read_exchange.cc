@@ -103,4 +103,14 @@ HttpResponse ValueLines::TakeResponse() {
   return response;
 }
 
+size_t BytesOfPage(const ReadReply& page) {
+  size_t bytes = page.sessions.size() * sizeof(SessionInfo);
+  for (const std::string& key : page.keys) bytes += sizeof(key) + key.size();
+  for (const Registration& one : page.registrations) {
+    const auto* text = std::get_if<std::string>(&one.value);
+    bytes += sizeof(one) + (text == nullptr ? 0 : text->size());
+  }
+  return bytes;
+}
+
 }  // namespace raregistry::registry

@@ -91,6 +91,9 @@ class ValueLines {
   uint64_t left_out_ = 0;
 };
 
+// The memory of a page's keys, registrations and sessions.
+size_t BytesOfPage(const ReadReply& page);
+
 // Whether the reply only says that the registry does not exist (yet).
 inline bool IsMissingRegistry(const ReadReply& reply) {
   return reply.error == Error::kNotFound && reply.detail == "registry";

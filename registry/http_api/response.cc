@@ -120,6 +120,11 @@ constexpr TitleRule kTitleRules[] = {
      .contains = "too many long messages",
      .title = "this node is handling too many large messages; try again"},
     {.error = Error::kUnavailable,
+     .contains = kClientHoldsTooMuch,
+     .title = "this client's requests, subscriptions and unread responses use "
+              "too much of the node's memory; hold fewer or smaller ones, or "
+              "use another node"},
+    {.error = Error::kUnavailable,
      .contains = "starting: ",
      .title = "this node is still starting; try again, or use another node"},
     {.error = Error::kUnavailable,

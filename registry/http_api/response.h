@@ -17,6 +17,10 @@ namespace raregistry::registry {
 inline constexpr std::string_view kJsonType = "application/json";
 inline constexpr std::string_view kTextType = "text/plain; charset=utf-8";
 
+// FORMAT: ends the detail of a 503. The Python client recognizes it.
+inline constexpr std::string_view kClientHoldsTooMuch =
+    "this client holds too much of the node's memory";
+
 struct HttpResponse {
   int status = 200;
   std::string type{kJsonType};

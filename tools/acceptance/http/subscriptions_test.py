@@ -10,13 +10,13 @@ import sys
 
 import raregistry
 import raregistry.aio
-from cluster import TIMEOUT
+from cluster import TIMEOUT, until
 from http_case import HttpCase, main
 
 STREAM = "calls/users/%s?method=get&output=stream"
 
 
-class SubscriptionsTest(HttpCase):
+class UsersCase(HttpCase):
     def setUp(self):
         self.await_version()
         self.host = self.start_host()
@@ -32,6 +32,8 @@ class SubscriptionsTest(HttpCase):
             subprocess.Popen([sys.argv[3]], env=environment, stdin=subprocess.PIPE)
         )
 
+
+class SubscriptionsTest(UsersCase):
     def test_all_interfaces_follow_an_actor_to_its_next_host(self):
         self.users.call("ann", "Ann", method="set")
         response = self.start("POST", STREAM % "ann", node="2").getresponse()
@@ -109,6 +111,49 @@ class SubscriptionsTest(HttpCase):
             head = f"GET /v1/{STREAM % 'eve'}&request=x HTTP/1.1\r\nHost: localhost\r\n"
             link.sendall(f"{head}Sec-Fetch-Site: {site}\r\n\r\n".encode())
             self.assertEqual(int(link.recv(100).split()[1]), status)
+
+
+class MemoryTest(UsersCase):
+    CONFIGURATION = "memory_mib = 64\nrecorder_mib = 0\n"
+
+    def client(self):
+        return self.enterContext(raregistry.Client(self.addresses[:1], timeout=TIMEOUT))
+
+    def test_a_modest_client_works_beside_a_greedy_one_without_accounts(self):
+        greedy, held = self.client().unique("users"), []
+        with self.assertRaisesRegex(raregistry.Unavailable, "holds too much"):
+            for i in range(64):
+                request = str(i).ljust(900_000)
+                held.append(greedy.subscribe("a", request, method="get"))
+                next(held[-1])
+        self.assertGreater(len(held), 3)
+        modest = self.client().unique("users")
+        requests = (str(i).ljust(200_000) for i in range(5))
+        names = [modest.subscribe("b", one, method="get") for one in requests]
+        self.assertEqual([next(one) for one in names], [""] * 5)
+        modest.call("b", "Bob", method="set")
+        self.assertEqual([next(one) for one in names], ["Bob"] * 5)
+        until(lambda: any(one.waiting for one in held[:-1]))
+        until(lambda: self.cluster.metrics("1")["http_refusals_total"] > 1)
+
+    def test_one_event_for_all_subscribers_may_exceed_the_share(self):
+        streams = [self.start("POST", STREAM % "c", node="3") for _ in range(400)]
+        responses = [stream.getresponse() for stream in streams]
+        self.users.call("c", "x" * 40_000, method="set")
+        for response in responses:
+            self.assertTrue(any(len(line) > 40_000 for line in response))
+
+    def test_unread_responses_are_limited(self):
+        session = self.new_session()
+        for key in range(100):
+            self.ok("PUT", f"names/first/{key}?session={session}", "v" * 60_000)
+        before = self.cluster.metrics("2")["http_refusals_total"]
+        for _ in range(8):
+            self.start("GET", "names/first?output=value", node="2")
+        until(lambda: self.cluster.metrics("2")["http_refusals_total"] > before)
+        metrics = self.cluster.metrics("2")
+        self.assertLessEqual(metrics["http_bytes"], metrics["http_limit_bytes"])
+        self.ok("GET", "names/first/1", node="2")
 
 
 if __name__ == "__main__":

@@ -1,0 +1,62 @@
+#include "net/http/memory_claim.h"
+
+#include <functional>
+#include <vector>
+
+#include "registry/http_api/call_sessions.h"
+#include "registry/http_api/response.h"
+
+namespace raregistry::net {
+namespace {
+
+// A larger value would let an exempt request hold much memory.
+constexpr size_t kRenewalBodyBytesMax = 4 << 10;
+
+// Repeating the PUT of a name renews its session, too.
+bool RenewsOrReleases(std::string_view method,
+                      const registry::HttpTarget& target) {
+  const std::vector<std::string>& path = target.path;
+  return (method == "PUT" || method == "DELETE") && path.size() > 1 &&
+         path[0] == "v1" &&
+         (path[1] == "sessions" ||
+          (path[1] == "names" && target.parameters.contains("session")));
+}
+
+}  // namespace
+
+// A message is kept for retries, and copied into the output to its host. That
+// output needs twice its size while it grows, which matters when all of an
+// actor's subscriptions are renewed at once. A write is kept by its exchange,
+// by the cluster client, and in that client's output.
+size_t MemoryClaim::copies() const { return kind == Kind::kCall ? 2 : 3; }
+
+// After the prefix, clients repeat even a call on another node.
+std::string MemoryClaim::DetailOfRefusal() const {
+  std::string detail(kind == Kind::kCall ? registry::kNotRelayed : "");
+  detail += registry::kClientHoldsTooMuch;
+  return detail;
+}
+
+uint64_t PayerOf(std::string_view account, std::string_view address) {
+  const std::hash<std::string_view> hash;
+  return account.empty() ? hash(address) : ~hash(account);
+}
+
+MemoryClaim::Kind KindOfClaim(std::string_view method,
+                              const registry::HttpTarget& target,
+                              size_t body_bytes) {
+  using Kind = MemoryClaim::Kind;
+  if (IsCall(target) && !target.parameters.contains("output")) {
+    return Kind::kCall;
+  }
+  return body_bytes <= kRenewalBodyBytesMax && RenewsOrReleases(method, target)
+             ? Kind::kExempt
+             : Kind::kOther;
+}
+
+bool IsCall(const registry::HttpTarget& target) {
+  const std::vector<std::string>& path = target.path;
+  return path.size() > 1 && path[0] == "v1" && path[1] == "calls";
+}
+
+}  // namespace raregistry::net
