@@ -47,7 +47,7 @@ struct HttpFrontOptions {
   size_t descriptor_max = SIZE_MAX;  // see TcpOptions
   registry::ClusterIds ids = {};     // as far as known before the first Tell
   bool lease_only = false;           // see RequestDispatcher
-  // The memory for all open requests and unread responses; see HttpMemoryOf.
+  // The memory for all open requests and unread responses; see HttpShareOf.
   uint64_t memory_bytes = UINT64_MAX;
 };
 

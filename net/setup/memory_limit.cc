@@ -16,7 +16,9 @@ namespace {
 constexpr uint64_t kProcessBytes = 16 << 20;
 constexpr uint64_t kSnapshotBytesMin = 1 << 20;
 constexpr uint64_t kHistoryBytesMin = 1 << 20;
-constexpr uint64_t kHttpBytesMin = 8 << 20;
+constexpr uint64_t kHttpShareMin = 4 << 20;
+// The sum of the minimums in DivideSpareMemory, for a leader of five members.
+constexpr uint64_t kBufferBytesMin = 33 << 20;
 // The size of the in-memory Raft log, in multiples of Limits::snapshot_bytes.
 // The next snapshot starts after at most twice that size, and the entries of
 // the previous snapshot stay in memory until then.
@@ -57,8 +59,10 @@ uint64_t BufferBytes(const registry::ReplicaOptions& options,
          followers * options.peer_queue_bytes_max;
 }
 
-uint64_t ProcessAndLogBytes(const registry::ReplicaOptions& options) {
-  return kProcessBytes + kLogShare * options.limits.snapshot_bytes;
+uint64_t SnapshotBytes(uint64_t limit,
+                       const registry::ReplicaOptions& options) {
+  return std::max(std::min(options.limits.snapshot_bytes, limit / 32),
+                  kSnapshotBytesMin);
 }
 
 // The shares fit into `spare` together, for a leader of five members.
@@ -113,10 +117,10 @@ uint64_t MemoryLimit(const std::string& root) {
 uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
                          registry::ReplicaOptions* options) {
   uint64_t* const snapshot = &options->limits.snapshot_bytes;
-  *snapshot = std::max(std::min(*snapshot, limit / 32), kSnapshotBytesMin);
+  *snapshot = SnapshotBytes(limit, *options);
   uint64_t* const surge = &options->limits.snapshot_surge_bytes;
   *surge = std::max(std::min(*surge, limit / 32), kSnapshotBytesMin);
-  const uint64_t taken = ProcessAndLogBytes(*options);
+  const uint64_t taken = kProcessBytes + kLogShare * *snapshot;
   // The heap takes a fifth more than what the state counts (500,000 names). At
   // least something: 0 would mean that there is no limit.
   options->memory = limit > taken ? (limit - taken) / 6 * 5 : 1;
@@ -138,13 +142,14 @@ uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
   return excess - cut;
 }
 
-// The last quarter is for the history and the unread responses of C++ clients.
-uint64_t HttpMemoryOf(uint64_t limit, uint64_t feature_bytes,
-                      const registry::ReplicaOptions& options) {
-  const uint64_t half =
-      (limit - std::min(limit, ProcessAndLogBytes(options))) / 2;
+uint64_t HttpShareOf(uint64_t limit, uint64_t feature_bytes,
+                     const registry::ReplicaOptions& options) {
+  const uint64_t taken =
+      kProcessBytes + kLogShare * SnapshotBytes(limit, options);
+  const uint64_t half = (limit - std::min(limit, taken)) / 2;
   const uint64_t spare = half - std::min(half, feature_bytes);
-  return std::max(spare / 4 * 3, kHttpBytesMin);
+  const uint64_t beyond_minimums = spare - std::min(spare, kBufferBytesMin);
+  return std::max(std::min(spare / 3, beyond_minimums), kHttpShareMin);
 }
 
 }  // namespace raregistry::net

@@ -22,10 +22,10 @@ uint64_t MemoryLimit(const std::string& root = "");
 uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
                          registry::ReplicaOptions* options);
 
-// The memory for HTTP clients, given the `options` that TakeMemoryLimit has
-// set. It is most of what the buffers have together, and overlaps their shares.
-uint64_t HttpMemoryOf(uint64_t limit, uint64_t feature_bytes,
-                      const registry::ReplicaOptions& options);
+// What the buffers give up for the clients of an HTTP port. Add it to the
+// `feature_bytes` of TakeMemoryLimit.
+uint64_t HttpShareOf(uint64_t limit, uint64_t feature_bytes,
+                     const registry::ReplicaOptions& options);
 
 }  // namespace raregistry::net
 

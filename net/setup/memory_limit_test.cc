@@ -75,6 +75,21 @@ TEST(TakeMemoryLimit, ReportsWhatDoesNotFit) {
   EXPECT_EQ(options.memory, 96 * kMib / 6 * 5);
 }
 
+TEST(TakeMemoryLimit, TheBuffersPayForHttpClients) {
+  constexpr uint64_t kFeatures = 30 * kMib;
+  EXPECT_EQ(HttpShareOf(256 * kMib, kFeatures, {}), 74 * kMib / 3);
+  EXPECT_EQ(HttpShareOf(64 * kMib, kFeatures, {}), 4 * kMib);
+  for (uint64_t limit = 200 * kMib; limit < 20'000 * kMib; limit += limit / 8) {
+    registry::ReplicaOptions with;
+    with.members.resize(5);
+    registry::ReplicaOptions without = with;
+    const uint64_t http = HttpShareOf(limit, kFeatures, with);
+    EXPECT_EQ(TakeMemoryLimit(limit, kFeatures + http, &with), 0U) << limit;
+    TakeMemoryLimit(limit, kFeatures, &without);
+    EXPECT_EQ(with.memory, without.memory);
+  }
+}
+
 TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
   constexpr uint64_t kFeatures = 30 * kMib;
   constexpr uint64_t kFollowers = 4;
@@ -95,10 +110,6 @@ TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
             options.all_client_queues_bytes_max +
             kFollowers * options.peer_queue_bytes_max,
         limit);
-    EXPECT_LE(process_and_log + state + kFeatures + limits.history_bytes +
-                  options.all_client_queues_bytes_max +
-                  HttpMemoryOf(limit, kFeatures, options),
-              limit);
   }
 }
 

@@ -13,13 +13,14 @@
 namespace raregistry::net {
 namespace {
 
+constexpr uint64_t kFeatureBytes = 4 << 20;
+
 bool HasRecorder(const RegistrydConfig& config) {
   return config.recorder_mib > 0 && config.record.empty();
 }
 
 // The memory of the optional features, without their connections.
 uint64_t FeatureBytes(const RegistrydConfig& config) {
-  constexpr uint64_t kFeatureBytes = 4 << 20;
   const auto recorder = static_cast<uint64_t>(config.recorder_mib) << 20;
   const bool tls = !config.peer_tls.empty() || !config.client_tls.empty();
   // A checkpoint has up to 1/16 of the recorder's size, and is copied once.
@@ -28,10 +29,20 @@ uint64_t FeatureBytes(const RegistrydConfig& config) {
          (config.http_listen.empty() ? 0 : kFeatureBytes);
 }
 
+// Returns the result of TakeMemoryLimit.
+uint64_t DivideMemory(const RegistrydConfig& config, ServerOptions* options) {
+  const uint64_t limit = options->memory_limit;
+  const uint64_t features = FeatureBytes(config);
+  const uint64_t http = config.http_listen.empty()
+                            ? 0
+                            : HttpShareOf(limit, features, options->replica);
+  options->http_memory = kFeatureBytes + http;
+  return TakeMemoryLimit(limit, features + http, &options->replica);
+}
+
 void WarnOfMemory(const RegistrydConfig& config, const Log& log) {
   ServerOptions options = ServerOptionsOf(config);
-  const uint64_t excess = TakeMemoryLimit(
-      options.memory_limit, FeatureBytes(config), &options.replica);
+  const uint64_t excess = DivideMemory(config, &options);
   if (excess == 0) return;
   log.Warn("the memory limit of ", options.memory_limit >> 20,
            " MiB is too small for these settings: a full node under load may "
@@ -112,9 +123,7 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.memory_limit = config.memory_mib > 0
                              ? static_cast<uint64_t>(config.memory_mib) << 20
                              : MemoryLimit();
-  TakeMemoryLimit(options.memory_limit, FeatureBytes(config), &options.replica);
-  options.http_memory =
-      HttpMemoryOf(options.memory_limit, FeatureBytes(config), options.replica);
+  DivideMemory(config, &options);
   if (config.cluster_version > 0) {
     options.replica.versions.allows =
         raft::Version(static_cast<uint32_t>(config.cluster_version));

@@ -126,7 +126,7 @@ class MemoryTest(UsersCase):
                 request = str(i).ljust(900_000)
                 held.append(greedy.subscribe("a", request, method="get"))
                 next(held[-1])
-        self.assertGreater(len(held), 3)
+        self.assertGreater(len(held), 2)
         modest = self.client().unique("users")
         requests = (str(i).ljust(200_000) for i in range(5))
         names = [modest.subscribe("b", one, method="get") for one in requests]
