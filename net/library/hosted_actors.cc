@@ -104,6 +104,7 @@ void HostedActors::Add(Work work, Lease lease) {
   const auto* batch = std::get_if<registry::RunBatch>(&work);
   const bool is_stop = batch == nullptr;
   const bool is_delivery = !is_stop && batch->is_delivery();
+  const uint64_t tag = is_stop ? 0 : batch->tag;
   auto task = std::make_shared<Task>(shared_from_this(), std::move(work),
                                      std::move(lease));
   if (tasks_.size() >= prune_at_) {
@@ -112,7 +113,7 @@ void HostedActors::Add(Work work, Lease lease) {
   }
   tasks_.push_back(task);
   added_.push_back({[run = task.get()] { run->Run(); }, is_stop, is_delivery,
-                    std::move(task)});
+                    std::move(task), tag});
 }
 
 void HostedActors::HandOver() {

@@ -126,9 +126,7 @@ void ActorHosting::Advance(HostedActor actor, Env* env) {
   const BatchStatus& status = batches_.status(actor->id);
   if (status.IsFree(*actor.activation) && !actor->stop.has_value()) {
     const auto waiting = calls_.Peek(actor->id);
-    if (waiting && !batches_.Defer(actor, waiting->method, waiting->nested)) {
-      StartCalls(actor, env);
-    }
+    if (waiting && !batches_.Defer(actor, *waiting)) StartCalls(actor, env);
   }
   if (!actor->stop.has_value()) return;
   if (calls_.HasQueued(actor->id)) activations_.NoteAwaited(actor.activation);
@@ -154,6 +152,7 @@ void ActorHosting::Follow(HostedActor actor, Deliveries::Next next, Env* env) {
 void ActorHosting::StartCalls(HostedActor actor, Env* env) {
   if (!calls_.FormBatch(actor, batches_.status(actor->id), env)) return;
   RunBatch run = batches_.BeginRun(actor, env);
+  batches_.BeginTurn(actor, &run);
   calls_.Describe(actor, *env, &run);
   deliveries_.NoteCallsStarted(actor->id);
   if (!actor->durable) activations_.VerifyIfDue(actor.activation, env);
@@ -439,10 +438,8 @@ void ActorHosting::OnHandlersSeen(const HandlersSeen& seen, Env* env) {
                         actor->phase == Activation::Phase::kStopping});
   }
   type.condition.OnHandlersSeen(handlers, seen.has_free_thread, env);
-  if (const auto* passing = batches_.OnHandlersSeen(type, seen, env->now)) {
-    for (const ActivationId id : *passing) {
-      if (const HostedActor actor = Find(id)) Advance(actor, env);
-    }
+  for (const ActivationId id : batches_.OnHandlersSeen(type, seen, env->now)) {
+    if (const HostedActor actor = Find(id)) Advance(actor, env);
   }
   if (type.condition.stuck() && type.settings.durable &&
       type.condition.has_peers()) {

@@ -184,6 +184,7 @@ struct BatchRun {
   // If set, the object could not be loaded or started, for this reason.
   std::optional<std::string> broken;
   bool recalled = false;  // by RecallBatch; no object was created or touched
+  raft::Duration setup = {};  // for loading the state, and for the start hook
   bool operator==(const BatchRun&) const = default;
   RAREGISTRY_FIELDS(activation, results, state, broken, recalled)
 };
@@ -289,6 +290,9 @@ struct RunBatch {
   std::vector<ActorRequest> requests;
   raft::Duration time = kBatchTime;
   size_t bytes = SIZE_MAX;  // see ActorsOptions::batch_bytes
+  // A free thread takes the waiting batch of calls with the lowest tag (see
+  // ThreadShares). Messages have the tag 0.
+  uint64_t tag = 0;
   // Its requests are messages. It gets a thread before the waiting calls, but
   // only while fewer than HostActors::delivery_threads deliveries are running.
   bool is_delivery() const { return requests.front().message != nullptr; }

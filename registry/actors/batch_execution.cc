@@ -158,16 +158,14 @@ BatchRun ExecuteBatch(const RunBatch& batch, ActorObject* object) {
     return run;
   }
   if ((batch.first || batch.reload) &&
-      !LoadState(BytesOf(batch.state), object, &run)) {
-    return run;
+      LoadState(BytesOf(batch.state), object, &run) && batch.first) {
+    Require(object->Start(), "the actor's start hook failed: ", &run);
   }
-  if (batch.first &&
-      !Require(object->Start(), "the actor's start hook failed: ", &run)) {
-    return run;
-  }
+  const raft::Time start = object->Now();
+  run.setup = start - taken;
+  if (run.broken.has_value()) return run;
   size_t bytes = 0;
   size_t bytes_max = kBatchResponseBytes;
-  const raft::Time start = object->Now();
   raft::Time now = start;
   for (const ActorRequest& request : batch.requests) {
     const bool full = bytes >= std::min(bytes_max, batch.bytes);

@@ -1,5 +1,7 @@
 #include "registry/actors/batches.h"
 
+#include <algorithm>
+#include <functional>
 #include <memory>
 #include <utility>
 #include <variant>
@@ -11,6 +13,11 @@ namespace {
 
 // So many batches may pass handlers that wait for a slow or hung actor.
 constexpr size_t kPassingMax = 32;
+// A batch may be this many times as long as the last wait for a thread.
+constexpr int64_t kEarnedPerWait = 4;
+// A deferred actor gets a new tag if its expected time has grown by both.
+constexpr int64_t kMisjudgedFactor = 4;
+constexpr raft::Duration kMisjudgedBy = raft::Millis(1);
 
 }  // namespace
 
@@ -27,49 +34,108 @@ bool Batches::OnLoaded(ActivationId id, CallResult* result) {
   return true;
 }
 
-bool Batches::Defer(HostedActor actor, size_t method, bool nested) {
+raft::Duration Batches::Expected(const HostedType& type, const Host& host,
+                                 const Object& object,
+                                 const WaitingCall& call) {
+  return call.took.value_or(type.load.first_time(call.method)) +
+         (object.status.started ? 0 : host.start_time.value());
+}
+
+// A handler may be waiting for a nested call, so that call does not share with
+// the deferred actors.
+Batches::Turn Batches::NewTurn(const HostedType& type, const Host& host,
+                               ActivationId id, const Object& object,
+                               const WaitingCall& call) {
+  const raft::Duration expected = Expected(type, host, object, call);
+  const size_t keys =
+      1 + host.running + (call.nested ? 0 : host.deferred.size());
+  return {id, call, expected,
+          host.shares.NewClaim(call.caller, expected, object.paid_at, keys)};
+}
+
+// Batches that would only wait for a thread leave a quarter of the room to
+// those that can pass them. Nested calls obey no limit, so a flood of them must
+// leave a quarter too.
+bool Batches::HasRoom(const HostedType& type, const Host& host, uint64_t tag) {
+  const uint64_t quarter = type.settings.batches_max / 4;
+  const uint64_t kept = host.crowded && tag >= host.highest_tag ? quarter : 0;
+  return host.running + kept < type.settings.batches_max ||
+         host.running - host.nested < quarter;
+}
+
+void Batches::Enqueue(Host* host, const Turn& turn) {
+  host->shares.Add(turn.claim);
+  host->deferred.push_back(turn);
+  std::ranges::push_heap(host->deferred, std::greater<>());
+}
+
+bool Batches::Defer(HostedActor actor, const WaitingCall& call) {
   Host& host = hosts_.at(actor->host);
-  const uint64_t batches_max = actor.type->settings.batches_max;
+  Object& object = Of(actor->id);
+  const Turn turn = NewTurn(*actor.type, host, actor->id, object, call);
   const bool has_turn =
-      (host.deferred.empty() && host.running < batches_max) ||
-      (!host.blocking.empty() && !host.blocking.contains(method) &&
-       host.running < batches_max + kPassingMax);
+      (host.deferred.empty() && HasRoom(*actor.type, host, turn.claim.tag)) ||
+      (!host.blocking.empty() && !host.blocking.contains(call.method) &&
+       host.running < actor.type->settings.batches_max + kPassingMax);
   // A recalled batch leaves a job behind, so a stuck host must not queue more.
-  if (!actor.type->condition.stuck() && (has_turn || nested)) return false;
-  if (!std::exchange(Of(actor->id).status.deferred, true)) {
-    host.deferred.push_back(actor->id);
+  if (!actor.type->condition.stuck() && (has_turn || call.nested)) {
+    object.claim = turn.claim;
+    object.nested = call.nested;
+    return false;
   }
+  if (!std::exchange(object.status.deferred, true)) Enqueue(&host, turn);
   return true;
 }
 
 ActivationId Batches::NextDeferred(const HostedType& type) {
   Host& host = hosts_.at(type.settings.host);
   while (!host.deferred.empty() && !type.condition.stuck() &&
-         host.running < type.settings.batches_max) {
-    const ActivationId id = host.deferred.front();
-    host.deferred.pop_front();
-    const auto found = objects_.find(id.value());
+         HasRoom(type, host, host.deferred.front().claim.tag)) {
+    const Turn turn = host.deferred.front();
+    std::ranges::pop_heap(host.deferred, std::greater<>());
+    host.deferred.pop_back();
+    host.shares.Remove(turn.claim);
+    const auto found = objects_.find(turn.id.value());
     if (found == objects_.end()) continue;
-    found->second.status.deferred = false;
-    return id;
+    Object& object = found->second;
+    // A burst that looked quick must not stay ahead once it has proved slow.
+    if (Expected(type, host, object, turn.call).value() >
+        kMisjudgedFactor * turn.expected.value() + kMisjudgedBy.value()) {
+      Enqueue(&host, NewTurn(type, host, turn.id, object, turn.call));
+      continue;
+    }
+    object.status.deferred = false;
+    if (!object.runs_calls) {
+      object.claim = turn.claim;
+      object.nested = turn.call.nested;
+    }
+    return turn.id;
   }
   return {};
 }
 
 // Handlers that wait for one hung actor would otherwise keep all other actors
 // from starting. More calls of their methods would only wait too.
-const std::deque<ActivationId>* Batches::OnHandlersSeen(
-    const HostedType& type, const HandlersSeen& seen, raft::Time now) {
+std::vector<ActivationId> Batches::OnHandlersSeen(const HostedType& type,
+                                                  const HandlersSeen& seen,
+                                                  raft::Time now) {
   Host& host = hosts_.at(seen.host);
+  const uint64_t batches_max = type.settings.batches_max;
+  host.crowded =
+      !seen.has_free_thread && seen.running.size() <= batches_max / 2;
   host.blocking.clear();
-  if (!seen.has_free_thread || host.running < type.settings.batches_max) {
-    return nullptr;
-  }
+  if (!seen.has_free_thread || host.running < batches_max) return {};
   for (const RunningHandler& one : seen.running) {
     if (now - one.since < kBatchTime) continue;
     host.blocking.insert(type.load.FindMethod(one.method));
   }
-  return host.blocking.empty() ? nullptr : &host.deferred;
+  if (host.blocking.empty()) return {};
+  // Sorted from the lowest tag up, the vector is still a heap.
+  std::sort(host.deferred.rbegin(), host.deferred.rend(), std::greater<>());
+  std::vector<ActivationId> ids;
+  ids.reserve(host.deferred.size());
+  for (const Turn& turn : host.deferred) ids.push_back(turn.id);
+  return ids;
 }
 
 RunBatch Batches::BeginRun(HostedActor actor, Env* env) {
@@ -97,10 +163,44 @@ RunBatch Batches::BeginRun(HostedActor actor, Env* env) {
   return run;
 }
 
+void Batches::BeginTurn(HostedActor actor, RunBatch* run) {
+  Host& host = hosts_.at(actor->host);
+  Object& object = Of(actor->id);
+  object.runs_calls = true;
+  host.shares.Add(object.claim);
+  if (object.nested) ++host.nested;
+  host.highest_tag = std::max(host.highest_tag, object.claim.tag);
+  run->tag = object.claim.tag;
+  run->time = actor.type->load.BatchTime(object.status.earned);
+}
+
+void Batches::EndTurn(Host* host, Object* object, const BatchRun& run,
+                      raft::Time now) {
+  const bool ran_calls = std::exchange(object->runs_calls, false);
+  if (ran_calls) host->shares.Remove(object->claim);
+  if (ran_calls && object->nested) --host->nested;
+  if (host->running == 1) host->crowded = false;
+  if (run.recalled) return;
+  raft::Duration took = run.setup;
+  for (const ActorResult& one : run.results) took = took + one.took.value();
+  host->shares.NoteRun(ran_calls ? object->claim.tag : 0, took,
+                       host->running + host->deferred.size(), &object->paid_at);
+  // Between slow handlers, short batches could not use up a key's share.
+  if (ran_calls) {
+    const int64_t waited = (now - object->status.last_start) - took;
+    object->status.earned = std::min(host->shares.ShareSince(object->claim),
+                                     raft::Duration(kEarnedPerWait * waited));
+  }
+  if (object->status.started) return;
+  host->start_time =
+      raft::Duration((3 * host->start_time.value() + run.setup.value()) / 4);
+}
+
 bool Batches::EndRun(HostedActor actor, const BatchRun& run, raft::Time now) {
   Host& host = hosts_.at(actor->host);
   Object& object = Of(actor->id);
   BatchStatus& status = object.status;
+  EndTurn(&host, &object, run, now);
   --host.running;
   status.last_run = now;
   status.stage = BatchStatus::Stage::kNone;

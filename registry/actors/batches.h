@@ -17,10 +17,13 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/container/btree_map.h"
 #include "absl/container/node_hash_map.h"
 #include "registry/actors/hosted_actor.h"
+#include "registry/actors/thread_shares.h"
 
 namespace raregistry::registry {
 
@@ -42,17 +45,19 @@ class Batches {
   // Returns false if the state could not be read.
   bool OnLoaded(ActivationId id, CallResult* result);
 
-  // Returns whether the actor must wait for its turn to run a call of `method`.
-  bool Defer(HostedActor actor, size_t method, bool nested);
+  // Returns whether the actor must wait for its turn to run this call.
+  bool Defer(HostedActor actor, const WaitingCall& call);
   // Returns a deferred actor whose turn it is, or 0.
   ActivationId NextDeferred(const HostedType& type);
   // Returns the deferred actors, if they may now pass blocked handlers.
-  const std::deque<ActivationId>* OnHandlersSeen(const HostedType& type,
-                                                 const HandlersSeen& seen,
-                                                 raft::Time now);
+  std::vector<ActivationId> OnHandlersSeen(const HostedType& type,
+                                           const HandlersSeen& seen,
+                                           raft::Time now);
 
   // The caller adds the requests, and emits the result.
   RunBatch BeginRun(HostedActor actor, Env* env);
+  // Follows BeginRun for a batch of calls, and sets its tag and time.
+  void BeginTurn(HostedActor actor, RunBatch* run);
   // Returns whether the batch has run. If so, QueueSave, AwaitConfirmation or
   // Complete follows.
   bool EndRun(HostedActor actor, const BatchRun& run, raft::Time now);
@@ -85,11 +90,26 @@ class Batches {
   }
 
  private:
+  // An actor's request to run a batch of calls.
+  struct Turn {
+    ActivationId id = {};
+    WaitingCall call = {};
+    raft::Duration expected = {};
+    ThreadShares::Claim claim = {};
+    bool operator>(const Turn& other) const {
+      return std::pair(claim.tag, id) > std::pair(other.claim.tag, other.id);
+    }
+  };
   struct Host {
     size_t objects = 0;
-    size_t running = 0;                 // outstanding RunBatch effects
-    size_t stopping = 0;                // outstanding RunStop effects
-    std::deque<ActivationId> deferred;  // because of batches_max
+    size_t running = 0;          // outstanding RunBatch effects
+    size_t nested = 0;           // those of them that have nested calls
+    size_t stopping = 0;         // outstanding RunStop effects
+    std::vector<Turn> deferred;  // because of batches_max; a heap
+    ThreadShares shares;
+    uint64_t highest_tag = 0;  // of all RunBatch effects
+    bool crowded = false;      // far more batches are allowed than get a thread
+    raft::Duration start_time;  // a moving average of the actors' first setup
     // The methods whose waiting handlers use up batches_max.
     std::set<size_t> blocking;
   };
@@ -100,7 +120,21 @@ class Batches {
     SharedText state;       // committed
     SharedText next_state;  // of the batch; null: unchanged
     Revision modified;      // of the record with `state`
+    // Of the batch of calls that runs, or that may begin now.
+    ThreadShares::Claim claim;
+    bool nested = false;
+    bool runs_calls = false;
+    ThreadShares::PaidAt paid_at;
   };
+
+  static raft::Duration Expected(const HostedType& type, const Host& host,
+                                 const Object& object, const WaitingCall& call);
+  static Turn NewTurn(const HostedType& type, const Host& host, ActivationId id,
+                      const Object& object, const WaitingCall& call);
+  static bool HasRoom(const HostedType& type, const Host& host, uint64_t tag);
+  static void Enqueue(Host* host, const Turn& turn);
+  static void EndTurn(Host* host, Object* object, const BatchRun& run,
+                      raft::Time now);
 
   Object& Of(ActivationId id) { return objects_[id.value()]; }
 

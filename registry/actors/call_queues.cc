@@ -14,6 +14,9 @@ constexpr size_t kRefusalsMax = 4096;
 // A check visits the whole queue, so checks must not be frequent.
 constexpr raft::Duration kQueueCheckInterval = raft::Millis(20);
 constexpr size_t kSpareRequestsMax = 1024;
+// Beyond the host's limit, an actor may still have this many bytes of calls, so
+// that others cannot lock it out. One call to an idle actor can be far larger.
+constexpr size_t kOwnQueueBytes = 64 << 10;
 
 bool IsWellFormed(const ActorHeader& header) {
   return !header.method.empty() && header.method.size() <= kMethodBytesMax &&
@@ -80,7 +83,7 @@ bool CallQueues::Add(HostedActor actor, const CallTicket& ticket,
   } else if (calls.queue.size() >= env->options.queue_max ||
              // An actor that hangs must not use up the memory of the idle
              // actors.
-             (!calls.queue.empty() &&
+             (!calls.queue.empty() && calls.bytes + bytes > kOwnQueueBytes &&
               queued_bytes_ + bytes > env->options.queued_bytes_max)) {
     NoteRefusal(actor, request);
     load.NoteRefused(method);
@@ -90,9 +93,11 @@ bool CallQueues::Add(HostedActor actor, const CallTicket& ticket,
     env->Answer(ticket, CallOutcome::kFull,
                 "too many calls wait for the actor");
   } else {
-    CheckBy(actor->id, &calls, request.LatestStart(load, env->now));
+    CheckBy(actor->id, &calls,
+            request.LatestStart(load, calls.times, env->now));
     load.NoteQueued(method);
     queued_bytes_ += bytes;
+    calls.bytes += bytes;
     if (spare_.empty()) spare_.emplace_back();
     calls.queue.splice(calls.queue.end(), spare_, spare_.begin());
     calls.queue.back() = std::move(request);
@@ -113,13 +118,18 @@ bool CallQueues::HasQueued(ActivationId id) const {
   return found != calls_of_.end() && !found->second.queue.empty();
 }
 
-std::optional<CallQueues::Waiting> CallQueues::Peek(ActivationId id) {
+std::optional<WaitingCall> CallQueues::Peek(ActivationId id) {
   Calls& calls = Of(id);
-  if (!calls.queue.empty()) {
-    return Waiting{calls.queue.front().method, calls.nested};
+  if (calls.queue.empty()) {
+    calls.nested = false;
+    return std::nullopt;
   }
-  calls.nested = false;
-  return std::nullopt;
+  const Request& first = calls.queue.front();
+  // The reads of all subscriptions count as those of one caller.
+  const bool polls = first.ticket.connection == Env::kOwnConnection;
+  return WaitingCall{first.method, calls.nested,
+                     polls ? SessionId() : first.call.session,
+                     calls.times.Find(first.method)};
 }
 
 // A caller's later requests must not run until it has seen the refusal:
@@ -146,9 +156,8 @@ bool CallQueues::FollowsRefusal(const Calls& calls, const Request& request) {
          first->second.request < request.ticket.id;
 }
 
-raft::Duration CallQueues::BatchTime(const HostLoad& load,
-                                     const Requests& batch, raft::Time now) {
-  raft::Duration time = load.BatchTime();
+raft::Duration CallQueues::BatchTime(raft::Duration time, const Requests& batch,
+                                     raft::Time now) {
   if (time == kBatchTime) return time;
   for (const Request& request : batch) {
     time = std::min(time, request.call.begin_by - now);
@@ -179,7 +188,7 @@ bool CallQueues::FormBatch(HostedActor actor, const BatchStatus& status,
   for (auto rest = calls.queue.begin();
        rest != calls.queue.end() && batch.size() < kSavedCallsMax;) {
     const auto next = rest++;
-    next->call.begin_by = next->LatestStart(load, env->now);
+    next->call.begin_by = next->LatestStart(load, calls.times, env->now);
     if (next->call.begin_by <= env->now || FollowsRefusal(calls, *next)) {
       Shed(actor, status, env);
       rest = calls.queue.begin();
@@ -191,9 +200,11 @@ bool CallQueues::FormBatch(HostedActor actor, const BatchStatus& status,
       continue;
     }
     if (MovesForMethod(actor, calls, *next, env->now)) break;
-    expected_us += load.times(next->method).last().value();
+    const raft::Duration usual = load.times(next->method).last();
+    expected_us += calls.times.Find(next->method).value_or(usual).value();
     if (expected_us > kBatchTime.value() && !batch.empty() &&
-        expected_us > BatchTime(load, batch, env->now).value()) {
+        expected_us >
+            BatchTime(load.BatchTime(status.earned), batch, env->now).value()) {
       break;
     }
     // A retry is likely to be a duplicate, which would undo the whole batch.
@@ -212,7 +223,7 @@ bool CallQueues::FormBatch(HostedActor actor, const BatchStatus& status,
 
 void CallQueues::Describe(HostedActor actor, const Env& env, RunBatch* run) {
   Calls& calls = Of(actor->id);
-  run->time = BatchTime(actor.type->load, calls.batch, env.now);
+  run->time = BatchTime(run->time, calls.batch, env.now);
   run->requests.reserve(calls.batch.size());
   for (const Request& request : calls.batch) {
     run->requests.emplace_back(request.call).clock_offset = env.clock_offset;
@@ -222,13 +233,20 @@ void CallQueues::Describe(HostedActor actor, const Env& env, RunBatch* run) {
 
 std::optional<CallQueues::Commit> CallQueues::OnRun(
     HostedActor actor, std::vector<ActorResult> results, Env* env) {
-  Requests& batch = Of(actor->id).batch;
+  Calls& calls = Of(actor->id);
+  Requests& batch = calls.batch;
   if (batch.empty()) return std::nullopt;
   bool writes = false;
   auto request = batch.begin();
   for (ActorResult& result : results) {
     writes |= !request->call.read_only;
     actor.type->load.NoteRun(request->method, result);
+    if (result.status != ActorResult::Status::kNotRun) {
+      if (!calls.times.Find(request->method).has_value()) {
+        actor.type->load.NoteFirstRun(request->method, result.took);
+      }
+      calls.times.Add(request->method, result.took);
+    }
     actor.type->condition.ReportResult(actor->key, request->call.method, result,
                                        env);
     (request++)->result = std::move(result);
@@ -372,7 +390,9 @@ void CallQueues::RefuseQueue(HostedActor actor, CallOutcome outcome,
 void CallQueues::Answer(HostedActor actor, Requests* list,
                         Requests::iterator request, CallOutcome outcome,
                         std::string text, Env* env) {
-  queued_bytes_ -= request->call.text->size() + kActorOverheadBytes;
+  const size_t bytes = request->call.text->size() + kActorOverheadBytes;
+  queued_bytes_ -= bytes;
+  Of(actor->id).bytes -= bytes;
   actor.type->load.NoteEnded(request->method, outcome,
                              env->now - request->arrived);
   if (outcome == CallOutcome::kFull) {
@@ -460,7 +480,7 @@ void CallQueues::Shed(HostedActor actor, const BatchStatus& status, Env* env) {
   std::map<ConnectionId, Shedding> shedding;
   for (auto next = calls.queue.begin(); next != calls.queue.end();) {
     const auto request = next++;
-    const raft::Time latest = request->LatestStart(load, env->now);
+    const raft::Time latest = request->LatestStart(load, calls.times, env->now);
     const raft::Time deadline = request->call.deadline;
     // A caller with library 1.3 sheds nothing itself.
     const auto earlier = shedding.find(request->ticket.connection);

@@ -17,6 +17,7 @@
 
 #include "absl/container/node_hash_map.h"
 #include "registry/actors/hosted_actor.h"
+#include "registry/actors/thread_shares.h"
 
 namespace raregistry::registry {
 
@@ -25,10 +26,6 @@ class CallQueues {
   using Env = ActorEnvironment;
   // What must happen before the responses of a batch are sent.
   enum class Commit : uint8_t { kNothing, kInMemory, kConfirm, kSave };
-  struct Waiting {
-    size_t method = 0;    // of the first call
-    bool nested = false;  // a handler may be waiting for one of the calls
-  };
 
   // Queues or refuses a call. Returns false if the call was not examined.
   bool Add(HostedActor actor, const CallTicket& ticket, ActorHeader header,
@@ -37,7 +34,7 @@ class CallQueues {
   void Remove(ActivationId id);
   bool HasQueued(ActivationId id) const;
   // Returns nullopt if no call is queued.
-  std::optional<Waiting> Peek(ActivationId id);
+  std::optional<WaitingCall> Peek(ActivationId id);
 
   // Moves calls from the queue to the batch. Returns whether it found any.
   bool FormBatch(HostedActor actor, const BatchStatus& status, Env* env);
@@ -84,8 +81,10 @@ class CallQueues {
     bool alone = false;  // the cluster has refused its batch
     ActorResult result;
 
-    raft::Time LatestStart(const HostLoad& load, raft::Time now) const {
-      return load.LatestStart(method, arrived, call.deadline, now);
+    raft::Time LatestStart(const HostLoad& load, const ActorTimes& times,
+                           raft::Time now) const {
+      return load.LatestStart(method, times.Find(method), arrived,
+                              call.deadline, now);
     }
     HostMeter::Call Metered(HostedActor actor) const {
       const bool polls = ticket.connection == Env::kOwnConnection;
@@ -103,13 +102,15 @@ class CallQueues {
     Requests queue;
     Requests batch;
     std::map<ConnectionId, Refusal> refusals;
+    ActorTimes times;
+    size_t bytes = 0;     // its part of queued_bytes_
     bool nested = false;  // a nested call arrived since the queue was empty
     raft::Time check = raft::Time::Never();  // its entry in checks_
   };
 
   void NoteRefusal(HostedActor actor, const Request& request);
   static bool FollowsRefusal(const Calls& calls, const Request& request);
-  static raft::Duration BatchTime(const HostLoad& load, const Requests& batch,
+  static raft::Duration BatchTime(raft::Duration time, const Requests& batch,
                                   raft::Time now);
   static bool MovesForMethod(HostedActor actor, const Calls& calls,
                              const Request& request, raft::Time now);

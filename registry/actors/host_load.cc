@@ -41,6 +41,11 @@ void HostLoad::NoteRun(size_t method, const ActorResult& result) {
   }
 }
 
+void HostLoad::NoteFirstRun(size_t method, raft::Duration took) {
+  raft::Duration& average = methods_[method].first_time;
+  average = raft::Duration((3 * average.value() + took.value()) / 4);
+}
+
 // A request that returns to its caller will arrive again, here or elsewhere.
 void HostLoad::NoteEnded(size_t method, CallOutcome outcome,
                          raft::Duration latency) {
@@ -69,16 +74,21 @@ void HostLoad::NoteMessage(size_t method, const ActorResult& result,
             latency);
 }
 
-raft::Time HostLoad::LatestStart(size_t method, raft::Time arrived,
-                                 raft::Time deadline, raft::Time now) const {
-  return times(method).LatestStart(arrived, deadline, now < overloaded_until_,
-                                   commit_time());
+raft::Time HostLoad::LatestStart(size_t method,
+                                 std::optional<raft::Duration> own,
+                                 raft::Time arrived, raft::Time deadline,
+                                 raft::Time now) const {
+  RunTimes estimate = times(method);
+  if (own.has_value() && *own < estimate.usual()) estimate.Add(*own);
+  return estimate.LatestStart(arrived, deadline, now < overloaded_until_,
+                              commit_time());
 }
 
 // Commits should take at most a tenth of a busy actor's time.
-raft::Duration HostLoad::BatchTime() const {
-  return std::clamp(raft::Duration(10 * commit_time().value()), kBatchTime,
-                    kBatchTimeMax);
+raft::Duration HostLoad::BatchTime(raft::Duration earned) const {
+  return std::clamp(
+      std::max(earned, raft::Duration(10 * commit_time().value())), kBatchTime,
+      kBatchTimeMax);
 }
 
 }  // namespace raregistry::registry

@@ -4,6 +4,7 @@
 #define RAREGISTRY_REGISTRY_ACTORS_HOST_LOAD_H_
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,10 @@ class HostLoad {
   size_t FindMethod(const std::string& name) const;
   bool read_only(size_t method) const { return methods_[method].read_only; }
   const RunTimes& times(size_t method) const { return methods_[method].times; }
+  // What the method usually takes on an actor that has not run it before.
+  raft::Duration first_time(size_t method) const {
+    return methods_[method].first_time;
+  }
   raft::Duration commit_time() const { return commits_.usual(); }
   std::vector<MethodCounts> Counts() const;
 
@@ -30,6 +35,7 @@ class HostLoad {
   // Counts a call that was refused before it was queued.
   void NoteRefused(size_t method) { ++methods_[method].counts.refused; }
   void NoteRun(size_t method, const ActorResult& result);
+  void NoteFirstRun(size_t method, raft::Duration took);
   // Follows every NoteQueued.
   void NoteEnded(size_t method, CallOutcome outcome, raft::Duration latency);
   void NoteMessage(size_t method, const ActorResult& result,
@@ -38,16 +44,20 @@ class HostLoad {
   // Calls were late for lack of a thread.
   void NoteOverload(raft::Time until) { overloaded_until_ = until; }
 
-  raft::Time LatestStart(size_t method, raft::Time arrived, raft::Time deadline,
+  // `own` is the method's last run time on the called actor.
+  raft::Time LatestStart(size_t method, std::optional<raft::Duration> own,
+                         raft::Time arrived, raft::Time deadline,
                          raft::Time now) const;
   // How long a batch may keep starting handlers, unless a deadline is nearer.
-  raft::Duration BatchTime() const;
+  // An actor that waits long for each turn has `earned` a longer batch.
+  raft::Duration BatchTime(raft::Duration earned = {}) const;
 
  private:
   struct Method {
     MethodCounts counts;
     bool read_only = false;
     RunTimes times;
+    raft::Duration first_time = kBatchTime;  // a moving average
   };
 
   std::vector<Method> methods_;  // sorted by name

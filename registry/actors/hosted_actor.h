@@ -66,7 +66,8 @@ struct BatchStatus {
   bool has_object = false;
   bool started = false;  // a batch has run
   raft::Time last_start;
-  raft::Time last_run;  // when its last batch returned
+  raft::Time last_run;    // when its last batch returned
+  raft::Duration earned;  // see HostLoad::BatchTime
 
   // Whether the actor could start a batch, or its stop hook.
   bool IsFree(const Activation& actor) const {

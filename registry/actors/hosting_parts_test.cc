@@ -1,4 +1,5 @@
 // Tests each part of ActorHosting without the others.
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -94,14 +95,53 @@ TEST_F(HostingPartTest, CallQueuesRefuseALateCallAndReturnTheRestOfItsRound) {
   EXPECT_EQ(calls.entries(), 0U);
 }
 
+TEST_F(HostingPartTest, FullQueuesStillAdmitTheSmallCallsOfOtherActors) {
+  env_.options.queued_bytes_max = 1 << 20;
+  CallQueues calls;
+  uint32_t id = 0;
+  const auto refused = [&](HostedActor actor, size_t bytes) {
+    ++id;
+    calls.Add(actor, {ConnectionId(id), id},
+              {.method = "add",
+               .timeout = raft::Millis(1'000),
+               .session = SessionId(9),
+               .slot = id,
+               .sequence = Sequence(id)},
+              std::string(bytes, 'x'), &env_);
+    return !Take<AnswerMessage>().empty();
+  };
+  EXPECT_FALSE(refused(actor_, 1 << 20));
+  EXPECT_TRUE(refused(actor_, 1));
+  Activation other = activation_;
+  other.id = ActivationId(6);
+  for (int round = 0; round < 2; ++round) {
+    for (int i = 0; i < 100; ++i) EXPECT_FALSE(refused({&other, &type_}, 100));
+    EXPECT_TRUE(refused({&other, &type_}, 64 << 10));
+    calls.RefuseQueue({&other, &type_}, CallOutcome::kNoProcess, "", &env_);
+    Take<AnswerMessage>();
+  }
+}
+
+TEST_F(HostingPartTest, AnActorsOwnTimeLetsItsQuickCallWaitLonger) {
+  for (int i = 0; i < 2; ++i) type_.load.NoteRun(1, {.took = raft::Millis(90)});
+  type_.load.NoteOverload(raft::Time::Never());
+  const auto wait = [&](std::optional<raft::Duration> own) {
+    const raft::Time now = env_.now;
+    return type_.load.LatestStart(1, own, now, now + raft::Millis(200), now) -
+           now;
+  };
+  EXPECT_EQ(wait(std::nullopt), raft::Millis(30));
+  EXPECT_EQ(wait(raft::Millis(0)), raft::Millis(75));
+}
+
 TEST_F(HostingPartTest, BatchesDeferAllButNestedCallsBeyondTheLimit) {
   Batches batches;
   batches.AddHost(settings_.host);
   Activation other = activation_;
   other.id = ActivationId(6);
   EXPECT_TRUE(batches.BeginRun(actor_, &env_).first);
-  EXPECT_FALSE(batches.Defer({&other, &type_}, 1, /*nested=*/true));
-  EXPECT_TRUE(batches.Defer({&other, &type_}, 1, /*nested=*/false));
+  EXPECT_FALSE(batches.Defer({&other, &type_}, {.nested = true}));
+  EXPECT_TRUE(batches.Defer({&other, &type_}, {}));
   EXPECT_EQ(batches.NextDeferred(type_), ActivationId());
   EXPECT_TRUE(batches.EndRun(actor_, {activation_.id, {{}}}, env_.now));
   EXPECT_EQ(batches.NextDeferred(type_), other.id);

@@ -1,7 +1,9 @@
 // ServerSlots: which servers may use a thread when their number is bounded. A
 // job is one server's turn, and consists of one or more steps (ServerLife).
 //
-//   - A job begins, in order of arrival, while fewer than `bound` are active.
+//   - A job begins while fewer than `bound` are active. Jobs with a tag begin
+//     in order of their tags, and others in order of arrival. Of the first jobs
+//     of both kinds, the older begins first.
 //   - A job that waits inside a library call is not active, or servers that
 //     call each other would deadlock.
 //   - When its call returns, a job continues at once, even above the bound:
@@ -16,9 +18,13 @@
 #ifndef RAREGISTRY_REGISTRY_PROGRAM_SERVER_SLOTS_H_
 #define RAREGISTRY_REGISTRY_PROGRAM_SERVER_SLOTS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
+#include <utility>
+#include <vector>
 
 #include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
@@ -34,8 +40,15 @@ class ServerSlots {
 
   void set_urgent_max(size_t jobs) { urgent_max_ = jobs; }
 
-  Job Add(bool urgent = false) {
-    (urgent ? urgent_ : queued_).insert(++last_job_);
+  // The tag 0 means none. Urgent jobs and stops have no tag.
+  Job Add(bool urgent = false, uint64_t tag = 0) {
+    ++last_job_;
+    if (urgent || tag == 0) {
+      (urgent ? urgent_ : queued_).insert(last_job_);
+    } else {
+      tagged_.emplace_back(tag, last_job_);
+      std::ranges::push_heap(tagged_, std::greater<>());
+    }
     return last_job_;
   }
   // The job's first step is a stop. Ignored if the job has begun.
@@ -48,15 +61,22 @@ class ServerSlots {
     const bool reserve = active_ >= bound_;
     const bool urgent = !reserve && !urgent_.empty() &&
                         urgent_begun_ < urgent_max_ &&
-                        (!ordinary_next_ || queued_.empty());
+                        (!ordinary_next_ || !HasOrdinary());
     const Jobs& from = reserve ? stops_ : urgent ? urgent_ : queued_;
-    if (from.empty() || (reserve && active_in_reserve_ > 0)) {
+    Job job = 0;
+    if (!reserve && !urgent && !tagged_.empty() &&
+        (queued_.empty() || tagged_.front().second < *queued_.begin())) {
+      job = tagged_.front().second;
+      std::ranges::pop_heap(tagged_, std::greater<>());
+      tagged_.pop_back();
+    } else if (from.empty() || (reserve && active_in_reserve_ > 0)) {
       return std::nullopt;
+    } else {
+      job = *from.begin();
+      queued_.erase(job);
+      stops_.erase(job);
+      urgent_.erase(job);
     }
-    const Job job = *from.begin();
-    queued_.erase(job);
-    stops_.erase(job);
-    urgent_.erase(job);
     begun_.emplace(job, Begun{reserve, urgent});
     if (urgent) ++urgent_begun_;
     ordinary_next_ = false;
@@ -75,13 +95,13 @@ class ServerSlots {
     --CountOf(job);
     if (!begun_.extract(job).mapped().urgent) return;
     --urgent_begun_;
-    ordinary_next_ = !queued_.empty();
+    ordinary_next_ = HasOrdinary();
   }
 
   size_t bound() const { return bound_; }
   // The jobs that have not finished.
   size_t size() const {
-    return queued_.size() + urgent_.size() + begun_.size();
+    return tagged_.size() + queued_.size() + urgent_.size() + begun_.size();
   }
 
  private:
@@ -91,12 +111,14 @@ class ServerSlots {
     bool urgent = false;
   };
 
+  bool HasOrdinary() const { return !tagged_.empty() || !queued_.empty(); }
   size_t& CountOf(Job job) {
     return begun_.at(job).in_reserve ? active_in_reserve_ : active_;
   }
 
   size_t bound_;
   Job last_job_ = 0;
+  std::vector<std::pair<uint64_t, Job>> tagged_;  // a heap
   Jobs queued_;
   Jobs stops_;   // of those queued
   Jobs urgent_;  // a separate queue

@@ -121,6 +121,19 @@ TEST(ServerSlotsTest, UrgentAndOrdinaryJobsTakeTurnsOnOneThread) {
   }
 }
 
+TEST(ServerSlotsTest, LowerTagsBeginFirstButNoOtherJobStarves) {
+  ServerSlots slots(1);
+  for (const uint64_t tag : {7, 3, 0, 7, 5}) slots.Add(/*urgent=*/false, tag);
+  slots.Add(/*urgent=*/true);
+  slots.Add(/*urgent=*/true);
+  EXPECT_EQ(slots.size(), 7U);
+  for (const ServerSlots::Job job : {6, 2, 7, 3, 5, 1, 4}) {
+    ASSERT_EQ(slots.Next(), job);
+    EXPECT_FALSE(slots.Next().has_value());
+    slots.Finish(job);
+  }
+}
+
 TEST(ServerSlotsTest, UrgentJobsBeginFirstButKeepToTheirShare) {
   ServerSlots slots(3);
   slots.set_urgent_max(1);

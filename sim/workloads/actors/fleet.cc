@@ -49,11 +49,11 @@ class Fleet::Object : public registry::ActorObject {
     ++call.runs;
     call.host = program_;
     EXPECT_TRUE(now_ <= call.deadline) << "an expired call started";
-    uint64_t& last = fleet_->last_started_[{key_, id % fleet_->callers_}];
+    uint64_t& last = fleet_->last_started_[{key_, call.caller}];
     EXPECT_LE(std::exchange(last, id), id) << "calls were reordered";
     if (method == kCrashes) fleet_->Crash(program_);
     if (method < 0) return {Result::Status::kThrew, "no funds"};
-    now_ = now_ + raft::Millis(method);
+    now_ = now_ + raft::Millis(call.took_ms);
     return {};
   }
   void Stop(registry::ActorStopReason /*reason*/) override {}
@@ -100,14 +100,22 @@ size_t Fleet::AddHost(const HostOptions& options) {
 }
 
 void Fleet::Start(int key, int method, int timeout_ms) {
+  Start({calls_.size() % callers_, key, method, method, timeout_ms});
+}
+
+void Fleet::Start(const Work& work) {
   const size_t id = calls_.size();
-  calls_.push_back({now_ + raft::Millis(timeout_ms)});
-  Do(id % callers_, registry::StartMessage{.message = registry::MessageId(id),
-                                           .registry = "t",
-                                           .key = std::to_string(key),
-                                           .text = std::to_string(id),
-                                           .deadline = calls_.back().deadline,
-                                           .method = std::to_string(method)});
+  calls_.push_back({.deadline = now_ + raft::Millis(work.timeout_ms),
+                    .caller = work.caller,
+                    .took_ms = work.took_ms});
+  registry::StartMessage start{.message = registry::MessageId(id),
+                               .registry = "t",
+                               .key = std::to_string(work.key),
+                               .text = std::to_string(id),
+                               .deadline = calls_.back().deadline,
+                               .method = std::to_string(work.method)};
+  if (work.nested) start.from = {SessionOfProgram(work.caller), 1};
+  Do(work.caller, std::move(start));
 }
 
 void Fleet::Run(int ms) {
@@ -247,7 +255,10 @@ void Fleet::On(size_t program, const registry::AnswerMessage& answer) {
 }
 
 void Fleet::On(size_t program, const registry::RunBatch& batch) {
-  programs_[program].waiting.push_back(batch);
+  auto& waiting = programs_[program].waiting;
+  waiting.insert(std::ranges::upper_bound(waiting, batch.tag, {},
+                                          &registry::RunBatch::tag),
+                 batch);
 }
 
 void Fleet::On(size_t program, const registry::RunStop& stop) {

@@ -42,6 +42,8 @@ class Fleet {
     registry::MessageDone done = {.error = registry::Error::kConflict};
     int runs = 0;
     size_t host = 0;  // of the last run
+    size_t caller = 0;
+    int took_ms = 0;
   };
 
   explicit Fleet(size_t callers = 1,
@@ -49,6 +51,15 @@ class Fleet {
   // Returns the program's number, after it has been listed.
   size_t AddHost(const HostOptions& options);
   void Start(int key, int method, int timeout_ms = 5'000);
+  struct Work {
+    size_t caller = 0;
+    int key = 0;
+    int took_ms = 0;  // whatever the method's name says
+    int method = 1;
+    int timeout_ms = 5'000;
+    bool nested = false;
+  };
+  void Start(const Work& work);
   void Run(int ms);
   void Do(size_t program, registry::ActorEvent event);
   void SetCommitTime(int ms) { commit_ms_ = ms; }

@@ -194,11 +194,21 @@ void HandlerThreads::Work(raft::Time now, registry::ProgramLink* link) {
     Job job = std::move(jobs_.begin()->second);
     jobs_.erase(jobs_.begin());
     thread_clock_ = now;
-    if (const auto* batch = std::get_if<registry::RunBatch>(&job)) {
+    if (auto* batch = std::get_if<registry::RunBatch>(&job)) {
       if (!HasThreadFor(*batch)) {
         const raft::Time retry = NextFreeThread(batch->host);
         jobs_.emplace(retry, std::move(job));
         continue;
+      }
+      // As in the library, the thread takes the lowest tag that waits.
+      for (auto other = jobs_.begin();
+           !batch->is_delivery() && other != jobs_.end() && other->first <= now;
+           ++other) {
+        auto* rival = std::get_if<registry::RunBatch>(&other->second);
+        if (rival != nullptr && rival->host == batch->host &&
+            !rival->is_delivery() && rival->tag < batch->tag) {
+          std::swap(*rival, *batch);
+        }
       }
       activations_.at(batch->activation).since = now;
       activations_.at(batch->activation).delivers = batch->is_delivery();

@@ -1,0 +1,83 @@
+// ThreadShares orders the batches of calls that wait for the threads of one
+// host, by fair queuing. Its clock counts the thread time that batches have
+// used. A batch's tag is the time at which it would end if all busy keys shared
+// the threads equally, or if all busy callers did, whichever is sooner. The
+// lowest tag runs first. Under overload the highest tags become late, so the
+// refusals fall on the heaviest keys of the heaviest callers.
+//
+// Keys alone would not do, because a job that uses each key once looks lighter
+// than any busy key. Callers alone would not do, because one program can send
+// both loads, and one job can have many sessions.
+#ifndef RAREGISTRY_REGISTRY_ACTORS_THREAD_SHARES_H_
+#define RAREGISTRY_REGISTRY_ACTORS_THREAD_SHARES_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "absl/container/flat_hash_map.h"
+#include "registry/actors/actors_io.h"
+
+namespace raregistry::registry {
+
+// The latest run times of a few methods on one actor. A method can be quick for
+// one key and slow for another.
+class ActorTimes {
+ public:
+  void Add(size_t method, raft::Duration took);
+  std::optional<raft::Duration> Find(size_t method) const;
+
+ private:
+  struct Run {
+    uint32_t method = UINT32_MAX;
+    uint32_t micros = 0;
+  };
+
+  std::array<Run, 4> runs_;
+};
+
+// Describes the first call that waits for an actor.
+struct WaitingCall {
+  size_t method = 0;    // see HostLoad::FindMethod
+  bool nested = false;  // a handler may be waiting for one of the actor's calls
+  SessionId caller = {};
+  // The method's last run time on this actor, if it is known.
+  std::optional<raft::Duration> took = std::nullopt;
+};
+
+class ThreadShares {
+ public:
+  // A batch's claim on the threads, from its arrival until it has run.
+  struct Claim {
+    uint64_t tag = 0;  // see RunBatch::tag
+    SessionId caller = {};
+    uint64_t weight = 0;  // microseconds of thread time
+    uint64_t share = 0;   // share_ at its arrival
+  };
+  // The value of share_ at which a key has paid for its earlier batches.
+  using PaidAt = raft::StrongNumber<struct PaidAtTag>;
+
+  // `keys` counts the busy keys, including this key.
+  Claim NewClaim(SessionId caller, raft::Duration expected, PaidAt paid_at,
+                 size_t keys) const;
+  // A claim counts against its caller between these two calls.
+  void Add(const Claim& claim);
+  void Remove(const Claim& claim);
+  // The thread time that each busy key has been entitled to since the claim.
+  raft::Duration ShareSince(const Claim& claim) const {
+    return raft::Micros(static_cast<int64_t>(share_ - claim.share));
+  }
+  // Charges a key for a batch. `tag` is 0 for a batch of messages.
+  void NoteRun(uint64_t tag, raft::Duration took, size_t keys, PaidAt* paid_at);
+
+ private:
+  uint64_t clock_ = 0;
+  uint64_t share_ = 0;  // the thread time of a key that was always busy
+  // The sum of each caller's weights. It is never iterated.
+  absl::flat_hash_map<uint64_t, uint64_t> weights_;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_ACTORS_THREAD_SHARES_H_
