@@ -35,6 +35,7 @@ constexpr Home kHomes[] = {
     {"earlier_life_answers_nothing", kMixedWorld},
     {"learns_of_removal", "names", Profile::kHealthy},
     {"lost_majority_waits", "rejoin"},
+    {"Neighbors", "neighbors"},
     {"Backups Messages Service Names HTTP Actors Rejoining past_is_exact "
      "past_is_readable past_has_no_gap past_time_is_true archive_yields "
      "archive_is_bounded undo_saves_first undo_follows_plan Disaster",
@@ -101,7 +102,7 @@ bool ShouldCover(const Rule& rule, const FaultFamily& family) {
   // make promises only about a cluster without faults.
   if (IsListed(rule,
                "format answered_at_once learns_of_removal "
-               "slow_link_keeps_names slow_link_loads_views")) {
+               "slow_link_keeps_names slow_link_loads_views Neighbors")) {
     return false;
   }
   // A corner case has only the faults of its script.

@@ -8,6 +8,7 @@
 #include "sim/scenario/extremes.h"
 #include "sim/scenario/features.h"
 #include "sim/scenario/mixed.h"
+#include "sim/scenario/neighbors.h"
 #include "sim/scenario/releases.h"
 #include "sim/scenario/workloads.h"
 #include "sim/world/durations.h"
@@ -309,9 +310,9 @@ Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, "names",  "http",    "updates",  "race",
-          "rejoin",      "actors", "records", "messages", "subscriptions",
-          "past",        "top",    "proxies", kMixedWorld};
+  return {kClusterWorld, "names",  "http",    "updates",   "race",
+          "rejoin",      "actors", "records", "messages",  "subscriptions",
+          "past",        "top",    "proxies", "neighbors", kMixedWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
@@ -340,6 +341,7 @@ std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
 Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
   CHECK_EQ(std::ranges::count(Worlds(), world), 1);
   if (world == kClusterWorld) return DrawScenario(options);
+  if (world == "neighbors") return DrawNeighbors(options);
   if (world == kMixedWorld) {
     if (auto slow = DrawSlowSite(options)) return *std::move(slow);
   }

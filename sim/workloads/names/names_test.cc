@@ -289,6 +289,22 @@ TEST(NameWorldTest, BehindProxiesANameHasOneHolder) {
   }
 }
 
+TEST(NameWorldTest, AGreedyProgramHurtsOnlyItself) {
+  // For each kind of greed, a counter that shows that it was real.
+  const char* const signs[] = {"greedy_updates",       "greedy_calls_failed",
+                               "greedy_calls_failed",  "greedy_calls_failed",
+                               "greedy_calls_failed",  "greedy_calls_succeeded",
+                               "shared_nested_calls",  "shared_hosts_drained",
+                               "greedy_writes_failed", "greedy_writes_failed"};
+  for (uint64_t seed = 1; seed <= std::size(signs); ++seed) {
+    Sums sums;
+    RunWell(DrawWorld("neighbors", {.seed = seed}), &sums);
+    EXPECT_GT(sums["modest_calls_succeeded"], 20U) << "seed " << seed;
+    const char* const sign = signs[seed % std::size(signs)];
+    EXPECT_GT(sums[sign], 0U) << sign << " of seed " << seed;
+  }
+}
+
 // Whether a seed of `first`'s kind breaks the rule only if the setting is off.
 bool NeedsLeaseOnly(uint64_t first, const std::string& rule) {
   for (uint64_t seed = first; seed < 150; seed += 3) {

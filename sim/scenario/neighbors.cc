@@ -1,0 +1,97 @@
+#include "sim/scenario/neighbors.h"
+
+#include <cstdint>
+
+#include "sim/scenario/worlds.h"
+#include "sim/world/random.h"
+
+namespace raregistry::sim {
+namespace {
+
+// The last digit of the seed.
+enum class Greed : uint8_t {
+  kSubscriptions,
+  kManyKeys,
+  kManyProcesses,
+  kHotKeys,
+  kFullQueues,
+  kSaves,
+  kNestedCalls,
+  kSavesDuringDrain,
+  kRequests,
+  kDeniedRequests
+};
+
+uint32_t DrawOption(Draws* draws, int64_t low, int64_t high) {
+  return static_cast<uint32_t>(draws->Between(low, high));
+}
+
+void DrawSlowCalls(Greed greed, Draws* draws, WorkloadSpec* spec) {
+  const uint32_t threads = DrawOption(draws, 4, 16);
+  const uint32_t calls = DrawOption(draws, 150, 250);
+  const uint32_t load_percent = DrawOption(draws, 150, 300);
+  spec->Set("threads", threads).Set("calls", calls);
+  spec->Set("work_ms", 10 * load_percent * threads / calls);
+  spec->Set("keys", DrawOption(draws, 200, 2'000));
+  spec->Set("modest_calls", DrawOption(draws, 20, 100));
+  if (greed == Greed::kManyProcesses) {
+    spec->Set("processes", DrawOption(draws, 10, 40));
+    spec->Set("keys", DrawOption(draws, 1, 30));
+  } else if (greed == Greed::kHotKeys) {
+    spec->Set("keys", threads * load_percent / 120).Set("modest_keys", 1);
+    spec->Set("modest_work_us", 333'000 / spec->Get("modest_calls"));
+  } else if (greed == Greed::kFullQueues) {
+    spec->Set("keys", 2 * threads).Set("processes", 2).Set("timeout_ms", 5'000);
+    spec->Set("bytes", 10'000).Set("queued_kib", 1'024);
+  }
+}
+
+}  // namespace
+
+Scenario DrawNeighbors(const SeedOptions& options) {
+  Scenario scenario = DrawCluster(options, /*usual_nodes=*/3);
+  scenario.plan.faults.clear();
+  scenario.plan.lingering.clear();
+  scenario.config.accounts = true;
+  scenario.config.segment_bytes = 1 << 20;
+  Draws draws(options.seed, Stream::kShape);
+  const auto draw = [&draws](int64_t low, int64_t high) {
+    return DrawOption(&draws, low, high);
+  };
+  WorkloadSpec& spec =
+      scenario.workloads.emplace_back(WorkloadSpec{"neighbors"});
+  spec.Set("same_method", draw(0, 1));
+  spec.Set("timeout_ms", draw(1'500, 3'000));
+  spec.Set("closed", draw(0, 1));
+  spec.Set("keys", draw(20, 50));
+  spec.Set("modest_keys", draw(1, 5));
+  const auto greed = static_cast<Greed>(options.seed % 10);
+  const uint32_t quota = draw(60, 100);
+  if (greed == Greed::kSubscriptions) {
+    spec.Set("calls", 20).Set("subscriptions", spec.Get("keys"));
+    spec.Set("bytes", draw(10'000, 60'000));
+  } else if (greed < Greed::kSaves) {
+    DrawSlowCalls(greed, &draws, &spec);
+  } else if (greed < Greed::kRequests) {
+    const bool nested = greed == Greed::kNestedCalls;
+    spec.Set("calls", quota * (nested ? 2 : draw(3, 5)));
+    spec.Set("nested", nested).Set("handlers_read", nested);
+    spec.Set("drains", greed == Greed::kSavesDuringDrain);
+    // New keys need lookups throughout the run.
+    if (nested) spec.Set("modest_keys", 100);
+  } else if (greed == Greed::kRequests) {
+    spec.Set("writes", quota * draw(2, 4));
+    spec.Set("reads", quota * draw(0, 2));
+  } else {
+    spec.Set("revoked", 1).Set("writes", draw(100, 300)).Set("calls", 20);
+    spec.Set("bytes", draw(0, 2'000));
+  }
+  if (greed >= Greed::kSaves &&
+      (greed != Greed::kDeniedRequests || draws.Chance(500'000))) {
+    scenario.config.bounds.node.requests_per_second = quota;
+  }
+  spec.Set("modest_timeout_ms", draw(500, 1'500) + 6 * spec.Get("work_ms"));
+  return scenario;
+}
+
+}  // namespace raregistry::sim
