@@ -10,6 +10,7 @@ _PACKAGES = {
     "messages": "tools/mutants/actors",
     "mixed": "tools/mutants/names",
     "names": "tools/mutants/names",
+    "neighbors": "tools/mutants/actors",
     "past": "tools/mutants/actors",
     "rejoin": "tools/mutants/names",
     "subscriptions": "tools/mutants/actors",
@@ -579,6 +580,12 @@ BUGS = [
     _bug("mixed/largest_record_is_not_loaded", "//registry/state:snapshot_loader.cc",
          "boot halt recount"),
     _bug("mixed/bytes_of_another_origin_leak", "//registry/state:message_store.cc", "recount"),
+
+    # A modest program beside a greedy one.
+    _bug("neighbors/host_pays_for_callers", "//registry/node:actor_work.cc",
+         "neighbor_keeps_calls"),
+    _bug("neighbors/turns_in_arrival_order", "//registry/actors:thread_shares.cc",
+         "neighbor_keeps_calls"),
 
     # The threads of the client library.
     _bug("library/busy_thread_counts_as_free", "//net/library:threads.cc", test = "ASlowServer"),
