@@ -1,6 +1,7 @@
 #include "registry/node/actor_work.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -27,7 +28,7 @@ class ActorWork {
   // A host replaces its entry when its health changes. While that command
   // waited, the session's window of replies would fill up with saves.
   bool operator()(const Register& op) const {
-    if (op.key == kActorHostsKey && HasEntryIn(op.registry)) return true;
+    if (IsOwnHostList(op.registry, op.key)) return true;
     const auto* value = std::get_if<std::string>(&op.value);
     return value != nullptr && *value == kActorValue && Hosts(op.registry);
   }
@@ -91,8 +92,12 @@ class ActorWork {
         !Allows(grants, {Right::kWrite, type})) {
       return nullptr;
     }
+    // The registry exists, so its name fits. A string would allocate.
+    std::array<char, kRegistryNameBytesMax + kActorHostsSuffix.size()> name;
+    char* end = std::ranges::copy(type, name.data()).out;
+    end = std::ranges::copy(kActorHostsSuffix, end).out;
     const Registry* list =
-        state_.FindRegistry(std::string(type).append(kActorHostsSuffix));
+        state_.FindRegistry(std::string_view(name.data(), end));
     const bool permitted =
         list != nullptr && list->kind() == RegistryKind::kDuplicate &&
         Allows(grants, {Right::kWrite, list->name(),
@@ -112,13 +117,16 @@ class ActorWork {
     return IsListed(session_, PermittedHostList(registry));
   }
 
-  bool ReadsHosts(std::string_view registry, std::string_view key) const {
-    if (account_ == AccountId() || key != kActorHostsKey ||
-        !registry.ends_with(kActorHostsSuffix)) {
+  bool IsOwnHostList(std::string_view registry, std::string_view key) const {
+    if (key != kActorHostsKey || !registry.ends_with(kActorHostsSuffix)) {
       return false;
     }
     registry.remove_suffix(kActorHostsSuffix.size());
     return Hosts(registry);
+  }
+
+  bool ReadsHosts(std::string_view registry, std::string_view key) const {
+    return account_ != AccountId() && IsOwnHostList(registry, key);
   }
 
   const Record* HolderOf(std::string_view type, std::string_view key) const {
@@ -135,7 +143,8 @@ class ActorWork {
 
   // A follower may get a read before it has applied the actor's registration.
   bool Serves(std::string_view type, std::string_view key) const {
-    return Hosts(type) || Holds(type, HolderOf(type, key));
+    return (account_ != AccountId() && Hosts(type)) ||
+           Holds(type, HolderOf(type, key));
   }
 
   // Searches the account's sessions or the type's hosts, whichever are fewer.

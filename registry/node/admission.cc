@@ -43,35 +43,67 @@ std::string WhyAnonymousIsDenied(const StateMachine& state,
   return state.WhyDenied(Revision(), permission.need());
 }
 
-// The same for an account. A retry whose first copy is not applied yet needs no
-// search. Without a pending change of accounts, that copy is denied as well,
+// Whether the state machine would get as far as the messages that the save
+// sends. Otherwise its host needs the response, such as a duplicate's receipt.
+bool ReachesItsMessages(const StateMachine& state, const SaveRecord& save) {
+  const Revision type = state.TypeOf(save.registry);
+  if (type == Revision()) return false;
+  const Record* holder = state.HolderOf(type, save.key);
+  const auto allowed = [](SessionId) { return RecordStore::Caller::kAllowed; };
+  return holder != nullptr && holder->revision() == save.token &&
+         state.mailboxes().AreTaken(type, save) &&
+         state.records().ConflictsOf(save, allowed).empty();
+}
+
+// A caller can make a handler repeat such a save, and no quota limits that.
+std::string WhyMessagesAreDenied(const StateMachine& state,
+                                 const SaveRecord& save, Revision by,
+                                 const Account& account) {
+  for (const OutgoingMessage& out : save.messages.outgoing) {
+    if (out.kind != OutgoingMessage::Kind::kSend ||
+        Allows(account.grants, {Right::kCall, out.registry})) {
+      continue;
+    }
+    std::string why = state.WhyDenied(
+        by, Need{Right::kCall, out.registry, KeyRange::OfKey(out.key)});
+    if (!why.empty()) return ReachesItsMessages(state, save) ? why : "";
+  }
+  return "";
+}
+
+// Like WhyAnonymousIsDenied. A retry whose first copy is not applied yet needs
+// no search. Without a pending change of accounts, that copy is denied as well,
 // unless it had other credentials. Its client then reports an unknown outcome,
 // as it would after the state machine's response.
 std::string WhyAccountIsDenied(const StateMachine& state,
                                const Command& command, Revision by) {
   if (state.HasReply(command.session, command.sequence)) return "";
   const AccountId id = state.accounts().OwnerOf(by).value_or(AccountId());
-  if (command.session != SessionId()) {
-    const Session* session = state.FindSession(command.session);
-    if (session == nullptr) return "";  // The client must learn of its end.
-    if (session->account() != id &&
-        (session->account() != AccountId() ||
-         !WhyNotInControl(state, state.registries(), *session, by).empty())) {
-      return std::string(kOtherSession);
-    }
+  const Session* session = state.FindSession(command.session);
+  if (session != nullptr && session->account() != id &&
+      (session->account() != AccountId() ||
+       !WhyNotInControl(state, state.registries(), *session, by).empty())) {
+    return std::string(kOtherSession);
   }
-  // Without any permission, only the nonce of an open session is of use.
   const Permission permission = RulesOf(command.operation).permission;
-  const auto* act = std::get_if<ActFor>(&command.operation);
-  if (act != nullptr && permission.kind() == Permission::Kind::kSession &&
-      !state.HasNonce(act->nonce)) {
+  if (permission.kind() == Permission::Kind::kSession) {
+    // Without any permission, only the nonce of an open session is of use.
+    const auto* act = std::get_if<ActFor>(&command.operation);
+    if (act == nullptr || state.HasNonce(act->nonce)) return "";
     return state.WhyDenied(by, Permission::Any().need());
   }
-  // This is the usual case, and it needs no copy of the key.
-  if (Allows(state.accounts().at(id).grants, permission.need_for_all_keys())) {
+  if (session == nullptr &&
+      std::holds_alternative<EndSession>(command.operation)) {
     return "";
   }
-  return state.WhyDenied(by, command);
+  // A permission for all keys is usual, and needs no copy of the key.
+  const Account& account = state.accounts().at(id);
+  std::string why = Allows(account.grants, permission.need_for_all_keys())
+                        ? ""
+                        : state.WhyDenied(by, command);
+  const auto* save = std::get_if<SaveRecord>(&command.operation);
+  if (!why.empty() || save == nullptr) return why;
+  return WhyMessagesAreDenied(state, *save, by, account);
 }
 
 Failure NeedsVersion(raft::Version since, raft::Version version,
@@ -126,6 +158,12 @@ Failure CheckAccount(const Admission::View& view,
   const Command& command = candidate.command;
   std::string why = WhyAccountIsDenied(view.state, command, by);
   if (why.empty()) return {Error::kOk};
+  // The client must learn that its session has ended, which is final.
+  if (command.session != SessionId() &&
+      command.session.value() <= view.state.applied().value() &&
+      !view.state.HasSession(command.session)) {
+    return {Error::kSessionExpired, std::move(why)};
+  }
   if (!view.accounts_pending) return {Error::kPermissionDenied, std::move(why)};
   // In the log it would count as pending too, so a stream of such commands
   // could turn this check off for good.

@@ -27,7 +27,11 @@ CommandVerdict::Need NeedOfCommand(const registry::StateMachine& state,
     return act == nullptr || state.HasNonce(act->nonce) ? Need::kMet
                                                         : Need::kUnknown;
   }
-  if (Allows(account.grants, permission.need())) return Need::kMet;
+  if (Allows(account.grants, permission.need())) {
+    const auto* save = std::get_if<registry::SaveRecord>(&command.operation);
+    const bool sends = save != nullptr && !save->messages.outgoing.empty();
+    return sends ? Need::kUnknown : Need::kMet;
+  }
   const auto* end = std::get_if<registry::EndSession>(&command.operation);
   if (end == nullptr) return Need::kMissing;
   return account.sessions.contains(end->target) ? Need::kMet : Need::kUnknown;

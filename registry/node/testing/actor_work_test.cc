@@ -87,6 +87,7 @@ TEST_F(HostQuotaTest, ActorWorkIsNeverRefused) {
   EXPECT_FALSE(RefusesRead(ListMessages{
       .registry = "r", .range = KeyRange::OfKey("a"), .token = token}));
   Require(second, EndProcess{9});
+  Require(second, Register{"r.hosts", "host", "a sibling", kEntry});
   Require(host, Register{"r.hosts", "host", "another health", 11});
   Require(host, EndProcess{kEntry});
 
@@ -179,7 +180,13 @@ TEST_F(HostQuotaTest, AHostThatHasLeftTheListFinishesItsActors) {
 TEST_F(HostQuotaTest, AnAnonymousHostExemptsNoReaderAndNeedsOtherAccounts) {
   StartHost(kAnonymousClient);
   Require(host, Save());
-  EXPECT_TRUE(RefusesRead(Lookup{"r", "a"}));
+  EXPECT_FALSE(RefusesRead(ListRecords{"r", KeyRange::OfKey("a")}));
+  for (const ReadOperation& read :
+       std::vector<ReadOperation>{Lookup{"r", "a"}, Lookup{"r.hosts", "host"},
+                                  ListRecords{"r", KeyRange::OfKey("free")},
+                                  CountHeld{"r", host, {{"free", token}}}}) {
+    EXPECT_TRUE(RefusesRead(read)) << raft::Describe(read);
+  }
 
   world = std::make_unique<NodeHarness>(1, Limits{.requests_per_second = 4},
                                         raft::kNewestVersions);

@@ -122,7 +122,35 @@ TEST_F(DenialTest, ARevokedAccountRenewsAndReleasesWhatItHas) {
   const CommandRequest end = Encoded(session, EndSession{session});
   EXPECT_EQ(Applied(Ask(leader, kProgram, end)), Error::kOk);
   EXPECT_EQ(Applied(Ask(leader, kProgram, end)), Error::kSessionExpired);
+}
+
+TEST_F(DenialTest, ASessionThatIsNotOpenIsNoWayIntoTheLog) {
+  StartProgram();
+  ASSERT_EQ(Do(kProgram, session, EndSession{}), Error::kOk);
+  Allow({});
+  const raft::Index before = Logged();
   EXPECT_EQ(Do(kProgram, session, Register{"r", "k"}), Error::kSessionExpired);
+  EXPECT_EQ(Do(kProgram, SessionId(999), Register{"r", "k"}),
+            Error::kPermissionDenied);
+  EXPECT_EQ(Logged(), before);
+}
+
+TEST_F(DenialTest, AForbiddenMessageIsNotLoggedButADuplicateGetsItsReceipt) {
+  StartProgram();
+  const Revision token =
+      world
+          ->As<CommandReply>(
+              Ask(leader, kProgram, Encoded(session, Register{"r", "k"})))
+          .revision;
+  SaveRecord save{"r", "k", token, "state", {{session, 0, Sequence(1)}}};
+  ASSERT_EQ(Do(kProgram, session, save), Error::kOk);
+  save.messages.outgoing = {{.registry = "other", .key = "a", .method = "m"}};
+  EXPECT_EQ(Do(kProgram, session, save), Error::kConflict);
+  save.calls[0].sequence = Sequence(2);
+  const raft::Index before = Logged();
+  EXPECT_EQ(world->RefusalOf(Ask(leader, kProgram, Encoded(session, save))),
+            "needs call:other:a, has no right there");
+  EXPECT_EQ(Logged(), before);
 }
 
 TEST_F(DenialTest, ARetryGetsItsReplyBeforeAndAfterItsCommandIsApplied) {
