@@ -61,7 +61,9 @@ MemberLog::MemberLog(Callback callback, std::string_view level)
 void MemberLog::Write(net::Severity severity, const std::string& text) {
   const bool exempt = always_audits_ && text.starts_with("audit ");
   if (LevelOf(severity) < threshold_ && !exempt) return;
-  if (queued_ >= kQueuedMessagesMax) {
+  // A burst of audit lines must leave room for warnings.
+  const size_t shares = severity == net::Severity::kInfo ? 1 : 2;
+  if (queued_ >= shares * kQueuedMessagesMax) {
     ++dropped_;
     return;
   }

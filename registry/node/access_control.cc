@@ -50,9 +50,10 @@ std::string_view ActionOfHolder(const StateMachine& state,
   return restores ? "past-apply" : "record-import";
 }
 
-bool AreOfOneKind(const Audited& a, const Audited& b) {
-  return a.connection == b.connection && a.account == b.account &&
-         a.action == b.action && a.registry == b.registry && a.error == b.error;
+bool MayMerge(const Audited& a, const Audited& b) {
+  return a.count > 0 && b.count > 0 && a.connection == b.connection &&
+         a.account == b.account && a.action == b.action &&
+         a.registry == b.registry && a.error == b.error;
 }
 
 }  // namespace
@@ -193,16 +194,21 @@ void AccessControl::Audit(const StateMachine& state, ConnectionId connection,
   if (denied && audited_.size() >= kAuditedMax) return;
   what.connection = connection;
   if (what.account.empty()) what.account = AccountOf(state, connection);
+  // A burst of changes in one registry is merged, which leaves room for the
+  // changes to accounts and members.
   if (audited_.size() >= 2 * kAuditedMax) {
     what = {.account = "-", .action = "omitted", .count = 1};
+  } else if (audited_.size() >= kAuditedMax && !what.registry.empty()) {
+    what.count = 1;
   }
-  if (what.count > 0 && !audited_.empty() &&
-      AreOfOneKind(audited_.back(), what)) {
-    what.count += audited_.back().count;
-    what.key.clear();
-    audited_.pop_back();
+  if (audited_.empty() || !MayMerge(audited_.back(), what)) {
+    return audited_.push_back(std::move(what));
   }
-  audited_.push_back(std::move(what));
+  Audited& first = audited_.back();
+  first.count += what.count;
+  first.key.clear();
+  first.subject.clear();
+  if (first.detail != what.detail) first.detail.clear();
 }
 
 // The signature names the account, because the connection may have closed.

@@ -303,7 +303,7 @@ const bool kNeighborsWorkload = RegisterWorkload(
                                     // quota
                 {"drains"},         // a second host drains during the run
                 {"closed"},         // `anonymous` loses most permissions
-                             // The greedy program:
+                                    // The greedy program:
                 {"processes", 1, 100},
                 {"calls", 0, 10'000},
                 {"work_ms", 0, 1'000},  // of a call's handler

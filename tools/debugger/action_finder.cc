@@ -157,6 +157,7 @@ void ActionFinder::OnStep(const registry::Event& event,
     if (entry.kind != raft::EntryKind::kCommand) continue;
     const auto command = registry::DecodeCommand(entry.payload.view());
     if (!command.has_value()) continue;
+    // This misses a save of `past apply` whose name this step also released.
     const auto what = registry::AccessControl::ToAudit(node.state(), *command);
     if (!what.has_value()) continue;
     const auto request = std::ranges::find_if(answered, [&](const auto& one) {

@@ -205,6 +205,25 @@ TEST(AccessControl, BoundsTheAuditEventsOfATurn) {
   EXPECT_TRUE(access.TakeAudited().empty());
 }
 
+TEST(AccessControl, ABurstOfRecordsLeavesRoomForAnAccountChange) {
+  const StateMachine state;
+  AccessControl access;
+  for (size_t i = 0; i < 3 * kAuditedMax; ++i) {
+    access.Audit(state, ConnectionId(1),
+                 {.action = "record-put",
+                  .registry = "r",
+                  .key = "k",
+                  .revision = Revision(i)});
+  }
+  access.Audit(state, ConnectionId(1), {.action = "account-create"});
+  const auto events = access.TakeAudited();
+  ASSERT_EQ(events.size(), kAuditedMax + 2);
+  EXPECT_EQ(events[kAuditedMax].count, 2 * kAuditedMax);
+  EXPECT_EQ(events[kAuditedMax].key, "");
+  EXPECT_EQ(events[kAuditedMax].revision, Revision(kAuditedMax));
+  EXPECT_EQ(events.back().action, "account-create");
+}
+
 TEST(QuotaWindow, AWrongSecretSharesTheRateOfAnonymous) {
   const StateMachine state;
   NodeConfig config;
