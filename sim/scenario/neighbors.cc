@@ -1,5 +1,6 @@
 #include "sim/scenario/neighbors.h"
 
+#include <algorithm>
 #include <cstdint>
 
 #include "sim/scenario/worlds.h"
@@ -34,11 +35,20 @@ void DrawSlowCalls(Greed greed, Draws* draws, WorkloadSpec* spec) {
   spec->Set("work_ms", 10 * load_percent * threads / calls);
   spec->Set("keys", DrawOption(draws, 200, 2'000));
   spec->Set("modest_calls", DrawOption(draws, 20, 100));
-  if (greed == Greed::kManyProcesses) {
+  if (greed <= Greed::kManyProcesses) {
+    spec->Set("nested", draws->Chance(333'000));
+  }
+  if (draws->Chance(333'000)) spec->Set("modest_delay_ms", 2'500);
+  if (greed == Greed::kManyKeys && draws->Chance(333'000)) {
+    spec->Set("modest_work_us", 1'000 * spec->Get("work_ms"));
+    spec->Set("modest_calls", std::min(4U, 400 / spec->Get("work_ms")));
+  } else if (greed == Greed::kManyProcesses) {
     spec->Set("processes", DrawOption(draws, 10, 40));
     spec->Set("keys", DrawOption(draws, 1, 30));
   } else if (greed == Greed::kHotKeys) {
-    spec->Set("keys", threads * load_percent / 120).Set("modest_keys", 1);
+    spec->Set("keys", 1).Set("modest_keys", 1);
+    spec->Set(draws->Chance(500'000) ? "keys" : "processes",
+              threads * load_percent / 120);
     spec->Set("modest_work_us", 333'000 / spec->Get("modest_calls"));
   } else if (greed == Greed::kFullQueues) {
     spec->Set("keys", 2 * threads).Set("processes", 2).Set("timeout_ms", 5'000);
@@ -76,12 +86,15 @@ Scenario DrawNeighbors(const SeedOptions& options) {
     const bool nested = greed == Greed::kNestedCalls;
     spec.Set("calls", quota * (nested ? 2 : draw(3, 5)));
     spec.Set("nested", nested).Set("handlers_read", nested);
-    spec.Set("drains", greed == Greed::kSavesDuringDrain);
+    if (greed == Greed::kSavesDuringDrain) {
+      spec.Set("drains", 1).Set("keys", draw(200, 400));
+    }
     // New keys need lookups throughout the run.
     if (nested) spec.Set("modest_keys", 100);
   } else if (greed == Greed::kRequests) {
-    spec.Set("writes", quota * draw(2, 4));
-    spec.Set("reads", quota * draw(0, 2));
+    const uint32_t mix = draw(1, 3);
+    if (mix != 1) spec.Set("writes", 3 * quota);
+    if (mix != 2) spec.Set("reads", 2 * quota * (scenario.config.nodes + 1));
   } else {
     spec.Set("revoked", 1).Set("writes", draw(100, 300)).Set("calls", 20);
     spec.Set("bytes", draw(0, 2'000));

@@ -7,7 +7,8 @@
 //                         reads succeed
 //   greedy_gets_the_rest  the greedy program is not starved for that: its calls
 //                         get 70% of the thread time that they can use
-//   quota_binds           its writes and reads stay within requests_per_second
+//   neighbors_are_set_up  no run passes because its load has never begun
+//   quota_binds            its writes and reads stay within requests_per_second
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -30,6 +31,7 @@ constexpr char kSharedHosts[] = "orders.hosts";
 constexpr char kGreedyAccount[] = "greedy";
 constexpr uint64_t kModestKeepsPercent = 95;
 constexpr uint64_t kGreedyGetsPercent = 70;
+constexpr int64_t kSetUpUs = 5 * kSecond;  // A shorter run may judge nothing.
 constexpr uint32_t kModestRequests = 5;  // writes per second, and as many reads
 
 uint32_t HostsOfNeighbors(const WorkloadSpec& spec) {
@@ -60,7 +62,8 @@ class NeighborsWorkload : public ProgramWorkload {
                    .keys = spec.Get("modest_keys"),
                    .method = spec.Has("same_method") ? "work" : "other",
                    .handler_us = spec.Get("modest_work_us"),
-                   .timeout = raft::Millis(spec.Get("modest_timeout_ms"))});
+                   .timeout = raft::Millis(spec.Get("modest_timeout_ms")),
+                   .delay = raft::Millis(spec.Get("modest_delay_ms"))});
     while (greedy_.size() < spec.Get("processes")) {
       greedy_.push_back(add({.account = kGreedyAccount,
                              .processes = spec.Get("processes"),
@@ -76,7 +79,11 @@ class NeighborsWorkload : public ProgramWorkload {
   }
 
   Finding Unsettled() override {
-    if (!has_accounts_) return {};  // The run was too short.
+    if (const char* missing = WhatIsMissing()) {
+      if (host_->scenario.config.length_us < kSetUpUs) return {};
+      return {"neighbors_are_set_up", missing};
+    }
+    host_->violations->Judged("neighbors_are_set_up");
     if (!modest_->has_names()) {
       return {"neighbor_keeps_names", "the modest program has no names yet"};
     }
@@ -86,13 +93,26 @@ class NeighborsWorkload : public ProgramWorkload {
     }
     for (const NeighborTraffic& one : modest_->traffic()) JudgeModest(one);
     JudgeGreedyCalls();
-    JudgeQuota();
+    // Only the leader takes writes, but any node takes reads.
+    JudgeQuota(OfGreedy(kWrites), /*nodes=*/1);
+    JudgeQuota(OfGreedy(kReads), host_->cluster->size());
     return {};
   }
   int64_t extra_patience_us() const override { return 10 * kSecond; }
 
  private:
   using enum LoadingNeighbor::Kind;
+
+  const char* WhatIsMissing() const {
+    if (!has_accounts_) return "the accounts were never created";
+    if (!std::ranges::all_of(greedy_, &LoadingNeighbor::has_names)) {
+      return "a greedy process has never begun its load";
+    }
+    if (spec_.Has("closed") && host_->state().accounts().anonymous_may_all()) {
+      return "anonymous still has all permissions";
+    }
+    return revokes_ ? "the greedy account still has its permissions" : nullptr;
+  }
 
   const bool* AddHosts() {
     SharedHostOptions options{.threads = spec_.Get("threads"),
@@ -123,6 +143,7 @@ class NeighborsWorkload : public ProgramWorkload {
       const NeighborTraffic& one = process->traffic()[kind];
       sum.sent += one.sent;
       sum.succeeded += one.succeeded;
+      sum.succeeded_under_load += one.succeeded_under_load;
       if (sum.first_failure.empty()) sum.first_failure = one.first_failure;
     }
     return sum;
@@ -158,29 +179,28 @@ class NeighborsWorkload : public ProgramWorkload {
         calls.sent, (thread_us - std::min(thread_us, modest_us)) /
                         (1 + kMillisecond * spec_.Get("work_ms")));
     host_->violations->Judged("greedy_gets_the_rest");
-    if (100 * calls.succeeded >= kGreedyGetsPercent * possible) return;
+    if (100 * calls.succeeded_under_load >= kGreedyGetsPercent * possible)
+      return;
     Report("greedy_gets_the_rest",
            absl::StrCat("the host had time for ", possible,
-                        " calls of the greedy program. The first one failed ",
+                        " calls of the greedy program, but completed only ",
+                        calls.succeeded_under_load,
+                        " under load. The first one failed ",
                         calls.first_failure));
   }
 
   // A node counts each second by itself, and the first and last may be partial.
-  void JudgeQuota() {
-    const uint64_t succeeded =
-        OfGreedy(kWrites).succeeded + OfGreedy(kReads).succeeded;
-    if (quota() == 0 || succeeded == 0) return;
+  void JudgeQuota(const NeighborTraffic& greedy, uint64_t nodes) {
+    const raft::Duration timeout =
+        host_->distance.Timeout(raft::Millis(spec_.Get("timeout_ms")));
     const uint64_t seconds =
-        2 + (greedy_.front()->elapsed_us() +
-             host_->distance.Timeout(raft::Millis(spec_.Get("timeout_ms")))
-                 .value()) /
-                kSecond;
-    // Only the leader takes writes, but any node takes reads.
-    const uint64_t nodes = spec_.Has("reads") ? host_->cluster->size() : 1;
+        2 + (greedy_.front()->elapsed_us() + timeout.value()) / kSecond;
+    const uint64_t most = quota() * seconds * nodes;
+    if (quota() == 0 || greedy.sent <= most || spec_.Has("revoked")) return;
     host_->violations->Judged("quota_binds");
-    if (succeeded <= quota() * seconds * nodes) return;
-    Report("quota_binds", absl::StrCat(succeeded, " requests succeeded within ",
-                                       seconds, " s"));
+    if (greedy.succeeded <= most) return;
+    Report("quota_binds", absl::StrCat("more than ", most, " ", greedy.name,
+                                       " succeeded within ", seconds, " s"));
   }
 
   void Report(const char* rule, std::string text) {
@@ -316,10 +336,11 @@ const bool kNeighborsWorkload = RegisterWorkload(
                 {"revoked"},  // it loses all permissions once it has names
                               // The modest program:
                 {"modest_calls", 10, 100},
-                {"modest_work_us", 100, 100'000},
+                {"modest_work_us", 100, 500'000},
                 {"modest_keys", 1, 100},
                 {"modest_timeout_ms", 5'000, 10'000},
-                {"same_method"},  // as the greedy program
+                {"modest_delay_ms", 0, 10'000},  // until its first request
+                {"same_method"},                 // as the greedy program
             },
         .registries = {kSharedType, kSharedHosts, kSharedNames},
         .alone = true,

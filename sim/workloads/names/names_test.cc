@@ -291,15 +291,17 @@ TEST(NameWorldTest, BehindProxiesANameHasOneHolder) {
 
 TEST(NameWorldTest, AGreedyProgramHurtsOnlyItself) {
   // For each kind of greed, a counter that shows that it was real.
-  const char* const signs[] = {"greedy_updates",       "greedy_calls_failed",
-                               "greedy_calls_failed",  "greedy_calls_failed",
-                               "greedy_calls_failed",  "greedy_calls_succeeded",
-                               "shared_nested_calls",  "shared_hosts_drained",
-                               "greedy_writes_failed", "greedy_writes_failed"};
+  const char* const signs[] = {"greedy_updates",      "greedy_calls_failed",
+                               "greedy_calls_failed", "greedy_calls_failed",
+                               "greedy_calls_failed", "greedy_calls_succeeded",
+                               "shared_nested_calls", "shared_hosts_drained",
+                               "over_quota",          "greedy_denied"};
   for (uint64_t seed = 1; seed <= std::size(signs); ++seed) {
     Sums sums;
     RunWell(DrawWorld("neighbors", {.seed = seed}), &sums);
     EXPECT_GT(sums["modest_calls_succeeded"], 20U) << "seed " << seed;
+    sums["over_quota"] =
+        sums["greedy_writes_failed"] + sums["greedy_reads_failed"];
     const char* const sign = signs[seed % std::size(signs)];
     EXPECT_GT(sums[sign], 0U) << sign << " of seed " << seed;
   }

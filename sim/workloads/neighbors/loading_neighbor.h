@@ -27,6 +27,8 @@ struct NeighborTraffic {
   uint64_t sent = 0;
   uint64_t succeeded = 0;
   uint64_t failed = 0;
+  uint64_t denied = 0;                // of those that failed
+  uint64_t succeeded_under_load = 0;  // before the programs rested
   std::string first_failure = {};
 };
 
@@ -43,6 +45,7 @@ struct NeighborLoad {
   size_t bytes = 0;
   uint32_t subscriptions = 0;
   raft::Duration timeout = {};
+  raft::Duration delay = {};  // from getting its names to its first request
 };
 
 class LoadingNeighbor : public Neighbor {
@@ -72,7 +75,9 @@ class LoadingNeighbor : public Neighbor {
     for (const NeighborTraffic& one : traffic_) {
       const std::string prefix = absl::StrCat(account_, "_", one.name);
       AddCounter(prefix + "_succeeded", one.succeeded, counters);
-      if (!is_modest()) AddCounter(prefix + "_failed", one.failed, counters);
+      if (is_modest()) continue;
+      AddCounter(prefix + "_failed", one.failed, counters);
+      AddCounter("greedy_denied", one.denied, counters);
     }
     if (!is_modest()) AddCounter("greedy_updates", updates_, counters);
   }
@@ -102,6 +107,7 @@ class LoadingNeighbor : public Neighbor {
   raft::Time Work(raft::Time now) override {
     if (!has_names() || rests_) return raft::Time::Never();
     if (is_modest()) CheckLeases(now);
+    if (now < *since_) return raft::Time::Never();
     while (subscribed_ < load_.subscriptions) {
       ++subscribed_;
       link_->Do(registry::Subscribe{registry::SubscriptionId(subscribed_),
@@ -155,7 +161,7 @@ class LoadingNeighbor : public Neighbor {
       OnResult(done->question.value() % kKinds, registry::ErrorOf(done->result),
                registry::CauseOf(done->result).detail);
     } else if (std::holds_alternative<registry::NameHeld>(effect)) {
-      if (++held_ == kNames) since_ = turns_.Read();
+      if (++held_ == kNames) since_ = turns_.Read() + load_.delay;
     } else if (const auto* lost = std::get_if<registry::NameLost>(&effect)) {
       if (is_modest()) ReportLoss("has lost a name: " + lost->detail);
     } else if (std::holds_alternative<registry::SubscriptionChanged>(effect)) {
@@ -165,8 +171,10 @@ class LoadingNeighbor : public Neighbor {
 
   void OnResult(size_t kind, registry::Error error, const std::string& why) {
     NeighborTraffic& one = traffic_[kind];
+    one.denied += error == registry::Error::kPermissionDenied ? 1 : 0;
     if (error == registry::Error::kOk) {
       ++one.succeeded;
+      one.succeeded_under_load += rests_ ? 0 : 1;
     } else if (++one.failed == 1) {
       one.first_failure =
           absl::StrCat("at ", context_->scheduler->now().value() / kMillisecond,
@@ -191,7 +199,7 @@ class LoadingNeighbor : public Neighbor {
 
   const NeighborLoad load_;
   std::array<NeighborTraffic, kKinds> traffic_;
-  std::optional<raft::Time> since_;  // it has had both names
+  std::optional<raft::Time> since_;  // the start of its load
   uint64_t elapsed_us_ = 0;
   uint64_t held_ = 0;
   uint64_t subscribed_ = 0;

@@ -1,5 +1,6 @@
 // Neighbor is the base class of the programs of the workload `neighbors`. Each
-// has its own account, and the default settings of the client library.
+// has its own account, and the default settings of the client library, except
+// that its leases are much shorter than a run.
 #ifndef RAREGISTRY_SIM_WORKLOADS_NEIGHBORS_NEIGHBOR_H_
 #define RAREGISTRY_SIM_WORKLOADS_NEIGHBORS_NEIGHBOR_H_
 
@@ -85,6 +86,8 @@ class Neighbor : public SimulatedClient {
         {.endpoints = context_->endpoints,
          .nonce = "neighbor-program-" + std::to_string(process_),
          .seed = raft::Mix(context_->seed, process_)});
+    options.client.session_ttl = context_->distance.Lease(raft::Millis(2'000));
+    options.actors.lease = options.client.session_ttl;
     turns_.NewLife();
     context_->network->StartProcess(process_);
     context_->network->SetSecret(process_, SecretOfNeighbor(account_));
