@@ -71,6 +71,32 @@ TEST_F(ActorThreadsTest, MessagesKeepToTheirShareWhenTheyBecomeSlow) {
   PollUntil([&] { return begun >= kAll; });
 }
 
+TEST_F(ActorThreadsTest, AQuickKeyPassesTheCallsThatWaitForAThread) {
+  constexpr int kCalls = 40;
+  std::atomic<int> begun = 0;
+  std::atomic<int> begun_before_quick = 0;
+  std::atomic<bool> blocked = true;
+  const auto work = [&](auto&, auto&) {
+    ++begun;
+    PollUntil([&] { return !blocked; });
+  };
+  const auto quick = [&](auto&, auto&) { begun_before_quick = begun.load(); };
+  const ActorHost host = actors_.Host(
+      Notes().Read("work", work).Read("quick", quick), {.threads = 1});
+  const Actors others(cluster_, "others");
+  const ActorHost other_host = others.Host(Notes());
+  CallEach(kCalls, "get");
+  ExpectResponses(kCalls);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(TextOf(actors_.Call("q", "quick")), "");
+  CallEach(kCalls, "work");
+  actors_.CallThen("q", "quick", "", responses_.Sink());
+  // This call follows the others on their connection, and has its own threads.
+  EXPECT_EQ(TextOf(others.Call("k", "get")), "");
+  blocked = false;
+  ExpectResponses(kCalls + 1);
+  EXPECT_LT(begun_before_quick, kCalls / 2);
+}
+
 TEST_F(ActorThreadsTest, IdleActorsHaveNoThreads) {
   const ActorHost host = actors_.Host(Notes());
   CallEach(2000, "get");

@@ -124,6 +124,9 @@ void ActorHosting::HurryStop(HostedActor actor, Env* env) {
 void ActorHosting::Advance(HostedActor actor, Env* env) {
   if (deliveries_.Start(actor, Parts(env))) return;
   const BatchStatus& status = batches_.status(actor->id);
+  if (status.deferred && (actor->stop || !calls_.HasQueued(actor->id))) {
+    batches_.Withdraw(actor);
+  }
   if (status.IsFree(*actor.activation) && !actor->stop.has_value()) {
     const auto waiting = calls_.Peek(actor->id);
     if (waiting && !batches_.Defer(actor, *waiting)) StartCalls(actor, env);

@@ -44,12 +44,10 @@ raft::Duration Batches::Expected(const HostedType& type, const Host& host,
 // A handler may be waiting for a nested call, so that call does not share with
 // the deferred actors.
 Batches::Turn Batches::NewTurn(const HostedType& type, const Host& host,
-                               ActivationId id, const Object& object,
-                               const WaitingCall& call) {
+                               const Object& object, const WaitingCall& call) {
   const raft::Duration expected = Expected(type, host, object, call);
-  const size_t keys =
-      1 + host.running + (call.nested ? 0 : host.deferred.size());
-  return {id, call, expected,
+  const size_t keys = 1 + host.running + (call.nested ? 0 : host.waiting);
+  return {call, expected,
           host.shares.NewClaim(call.caller, expected, object.paid_at, keys)};
 }
 
@@ -63,16 +61,34 @@ bool Batches::HasRoom(const HostedType& type, const Host& host, uint64_t tag) {
          host.running - host.nested < quarter;
 }
 
-void Batches::Enqueue(Host* host, const Turn& turn) {
-  host->shares.Add(turn.claim);
-  host->deferred.push_back(turn);
+void Batches::SetWaiting(Host* host, Object* object, bool waiting) {
+  if (std::exchange(object->waiting, waiting) == waiting) return;
+  if (waiting) {
+    ++host->waiting;
+    host->shares.Add(object->turn.claim);
+  } else {
+    --host->waiting;
+    host->shares.Remove(object->turn.claim);
+  }
+}
+
+void Batches::Enqueue(Host* host, ActivationId id, Object* object,
+                      const Turn& turn) {
+  object->status.deferred = true;
+  object->turn = turn;
+  host->deferred.emplace_back(turn.claim.tag, id);
   std::ranges::push_heap(host->deferred, std::greater<>());
+}
+
+void Batches::Withdraw(HostedActor actor) {
+  SetWaiting(&hosts_.at(actor->host), &Of(actor->id), false);
 }
 
 bool Batches::Defer(HostedActor actor, const WaitingCall& call) {
   Host& host = hosts_.at(actor->host);
   Object& object = Of(actor->id);
-  const Turn turn = NewTurn(*actor.type, host, actor->id, object, call);
+  SetWaiting(&host, &object, false);
+  const Turn turn = NewTurn(*actor.type, host, object, call);
   const bool has_turn =
       (host.deferred.empty() && HasRoom(*actor.type, host, turn.claim.tag)) ||
       (!host.blocking.empty() && !host.blocking.contains(call.method) &&
@@ -83,25 +99,37 @@ bool Batches::Defer(HostedActor actor, const WaitingCall& call) {
     object.nested = call.nested;
     return false;
   }
-  if (!std::exchange(object.status.deferred, true)) Enqueue(&host, turn);
+  // The call that got the actor its place may have been refused since.
+  const ThreadShares::Claim& held = object.turn.claim;
+  if (!object.status.deferred ||
+      (turn.claim.tag < held.tag &&
+       (call.caller != held.caller || 2 * turn.claim.weight < held.weight))) {
+    Enqueue(&host, actor->id, &object, turn);
+  }
+  SetWaiting(&host, &object, true);
   return true;
 }
 
 ActivationId Batches::NextDeferred(const HostedType& type) {
   Host& host = hosts_.at(type.settings.host);
   while (!host.deferred.empty() && !type.condition.stuck() &&
-         HasRoom(type, host, host.deferred.front().claim.tag)) {
-    const Turn turn = host.deferred.front();
+         HasRoom(type, host, host.deferred.front().first)) {
+    const auto [tag, id] = host.deferred.front();
     std::ranges::pop_heap(host.deferred, std::greater<>());
     host.deferred.pop_back();
-    host.shares.Remove(turn.claim);
-    const auto found = objects_.find(turn.id.value());
+    const auto found = objects_.find(id.value());
     if (found == objects_.end()) continue;
     Object& object = found->second;
+    const Turn& turn = object.turn;
+    if (!object.status.deferred || turn.claim.tag != tag) continue;
+    const bool has_calls = object.waiting;
+    SetWaiting(&host, &object, false);
     // A burst that looked quick must not stay ahead once it has proved slow.
-    if (Expected(type, host, object, turn.call).value() >
-        kMisjudgedFactor * turn.expected.value() + kMisjudgedBy.value()) {
-      Enqueue(&host, NewTurn(type, host, turn.id, object, turn.call));
+    if (has_calls &&
+        Expected(type, host, object, turn.call).value() >
+            kMisjudgedFactor * turn.expected.value() + kMisjudgedBy.value()) {
+      Enqueue(&host, id, &object, NewTurn(type, host, object, turn.call));
+      SetWaiting(&host, &object, true);
       continue;
     }
     object.status.deferred = false;
@@ -109,7 +137,7 @@ ActivationId Batches::NextDeferred(const HostedType& type) {
       object.claim = turn.claim;
       object.nested = turn.call.nested;
     }
-    return turn.id;
+    return id;
   }
   return {};
 }
@@ -131,10 +159,10 @@ std::vector<ActivationId> Batches::OnHandlersSeen(const HostedType& type,
   }
   if (host.blocking.empty()) return {};
   // Sorted from the lowest tag up, the vector is still a heap.
-  std::sort(host.deferred.rbegin(), host.deferred.rend(), std::greater<>());
+  std::ranges::sort(host.deferred);
   std::vector<ActivationId> ids;
   ids.reserve(host.deferred.size());
-  for (const Turn& turn : host.deferred) ids.push_back(turn.id);
+  for (const Place& place : host.deferred) ids.push_back(place.second);
   return ids;
 }
 
@@ -184,7 +212,7 @@ void Batches::EndTurn(Host* host, Object* object, const BatchRun& run,
   raft::Duration took = run.setup;
   for (const ActorResult& one : run.results) took = took + one.took.value();
   host->shares.NoteRun(ran_calls ? object->claim.tag : 0, took,
-                       host->running + host->deferred.size(), &object->paid_at);
+                       host->running + host->waiting, &object->paid_at);
   // Between slow handlers, short batches could not use up a key's share.
   if (ran_calls) {
     const int64_t waited = (now - object->status.last_start) - took;

@@ -47,6 +47,9 @@ class Batches {
 
   // Returns whether the actor must wait for its turn to run this call.
   bool Defer(HostedActor actor, const WaitingCall& call);
+  // A deferred actor has no calls left. It keeps its place, because a caller
+  // sends its calls again after a refusal, but it no longer counts as busy.
+  void Withdraw(HostedActor actor);
   // Returns a deferred actor whose turn it is, or 0.
   ActivationId NextDeferred(const HostedType& type);
   // Returns the deferred actors, if they may now pass blocked handlers.
@@ -92,20 +95,20 @@ class Batches {
  private:
   // An actor's request to run a batch of calls.
   struct Turn {
-    ActivationId id = {};
     WaitingCall call = {};
     raft::Duration expected = {};
     ThreadShares::Claim claim = {};
-    bool operator>(const Turn& other) const {
-      return std::pair(claim.tag, id) > std::pair(other.claim.tag, other.id);
-    }
   };
+  using Place = std::pair<uint64_t, ActivationId>;  // a tag and its actor
   struct Host {
     size_t objects = 0;
-    size_t running = 0;          // outstanding RunBatch effects
-    size_t nested = 0;           // those of them that have nested calls
-    size_t stopping = 0;         // outstanding RunStop effects
-    std::vector<Turn> deferred;  // because of batches_max; a heap
+    size_t running = 0;   // outstanding RunBatch effects
+    size_t nested = 0;    // those of them that have nested calls
+    size_t stopping = 0;  // outstanding RunStop effects
+    // A heap of the actors that wait because of batches_max. It also holds the
+    // places from which they have moved up.
+    std::vector<Place> deferred;
+    size_t waiting = 0;  // deferred actors that have calls
     ThreadShares shares;
     uint64_t highest_tag = 0;  // of all RunBatch effects
     bool crowded = false;      // far more batches are allowed than get a thread
@@ -120,6 +123,8 @@ class Batches {
     SharedText state;       // committed
     SharedText next_state;  // of the batch; null: unchanged
     Revision modified;      // of the record with `state`
+    Turn turn;              // while it is deferred
+    bool waiting = false;   // it counts in Host::waiting
     // Of the batch of calls that runs, or that may begin now.
     ThreadShares::Claim claim;
     bool nested = false;
@@ -129,10 +134,12 @@ class Batches {
 
   static raft::Duration Expected(const HostedType& type, const Host& host,
                                  const Object& object, const WaitingCall& call);
-  static Turn NewTurn(const HostedType& type, const Host& host, ActivationId id,
+  static Turn NewTurn(const HostedType& type, const Host& host,
                       const Object& object, const WaitingCall& call);
   static bool HasRoom(const HostedType& type, const Host& host, uint64_t tag);
-  static void Enqueue(Host* host, const Turn& turn);
+  static void Enqueue(Host* host, ActivationId id, Object* object,
+                      const Turn& turn);
+  static void SetWaiting(Host* host, Object* object, bool waiting);
   static void EndTurn(Host* host, Object* object, const BatchRun& run,
                       raft::Time now);
 

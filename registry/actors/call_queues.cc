@@ -14,8 +14,8 @@ constexpr size_t kRefusalsMax = 4096;
 // A check visits the whole queue, so checks must not be frequent.
 constexpr raft::Duration kQueueCheckInterval = raft::Millis(20);
 constexpr size_t kSpareRequestsMax = 1024;
-// Beyond the host's limit, an actor may still have this many bytes of calls, so
-// that others cannot lock it out. One call to an idle actor can be far larger.
+// An actor with at most this many bytes of calls may exceed the host's limit,
+// up to twice that limit, so that large queues cannot lock it out.
 constexpr size_t kOwnQueueBytes = 64 << 10;
 
 bool IsWellFormed(const ActorHeader& header) {
@@ -78,13 +78,14 @@ bool CallQueues::Add(HostedActor actor, const CallTicket& ticket,
                   .arrived = env->now,
                   .method = method};
   Calls& calls = Of(actor->id);
+  const size_t bytes_max = env->options.queued_bytes_max *
+                           (calls.bytes + bytes <= kOwnQueueBytes ? 2 : 1);
   if (FollowsRefusal(calls, request)) {
     env->Answer(ticket, CallOutcome::kNoProcess);
   } else if (calls.queue.size() >= env->options.queue_max ||
              // An actor that hangs must not use up the memory of the idle
              // actors.
-             (!calls.queue.empty() && calls.bytes + bytes > kOwnQueueBytes &&
-              queued_bytes_ + bytes > env->options.queued_bytes_max)) {
+             (!calls.queue.empty() && queued_bytes_ + bytes > bytes_max)) {
     NoteRefusal(actor, request);
     load.NoteRefused(method);
     actor.type->meter.NoteRefused(

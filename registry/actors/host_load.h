@@ -44,7 +44,7 @@ class HostLoad {
   // Calls were late for lack of a thread.
   void NoteOverload(raft::Time until) { overloaded_until_ = until; }
 
-  // `own` is the method's last run time on the called actor.
+  // `own` is the method's run time on the called actor.
   raft::Time LatestStart(size_t method, std::optional<raft::Duration> own,
                          raft::Time arrived, raft::Time deadline,
                          raft::Time now) const;

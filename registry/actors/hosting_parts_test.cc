@@ -147,6 +147,45 @@ TEST_F(HostingPartTest, BatchesDeferAllButNestedCallsBeyondTheLimit) {
   EXPECT_EQ(batches.NextDeferred(type_), other.id);
 }
 
+TEST_F(HostingPartTest, ARefusedSlowCallLeavesNoBurdenBehind) {
+  Batches batches;
+  batches.AddHost(settings_.host);
+  batches.BeginRun(actor_, &env_);
+  std::vector<Activation> others(3, activation_);
+  const auto defer = [&](size_t i, int64_t ms) {
+    others[i].id = ActivationId(10 + i);
+    EXPECT_TRUE(
+        batches.Defer({&others[i], &type_}, {.took = raft::Millis(ms)}));
+  };
+  defer(0, 100);
+  defer(1, 2'000);
+  batches.Withdraw({&others[1], &type_});
+  defer(2, 150);
+  defer(1, 1);
+  batches.EndRun(actor_, {activation_.id, {{}}}, env_.now);
+  std::vector<uint64_t> tags;
+  for (const size_t i : {1, 0, 2}) {
+    ASSERT_EQ(batches.NextDeferred(type_), others[i].id);
+    RunBatch run;
+    batches.BeginTurn({&others[i], &type_}, &run);
+    tags.push_back(run.tag);
+  }
+  EXPECT_EQ(tags, (std::vector<uint64_t>{4'000, 100'000, 250'000}));
+  EXPECT_EQ(batches.NextDeferred(type_), ActivationId());
+}
+
+TEST(ActorTimesTest, KeepTheLatestMethodsAndIgnoreOneSlowRun) {
+  ActorTimes times;
+  for (const size_t method : {1, 5, 9, 1, 13, 17})
+    times.Add(method, raft::Millis(1));
+  EXPECT_EQ(times.Find(5), std::nullopt);
+  EXPECT_EQ(times.Find(9), raft::Millis(1));
+  for (const int expected : {1, 200}) {
+    times.Add(1, raft::Millis(200));
+    EXPECT_EQ(times.Find(1), raft::Millis(expected));
+  }
+}
+
 TEST_F(HostingPartTest, AHostIsStuckOnlyWithoutAFreeThread) {
   HostCondition& condition = type_.condition;
   const std::vector<HostCondition::Handler> hung = {

@@ -18,15 +18,20 @@ uint64_t BatchCost(raft::Duration took) {
 }  // namespace
 
 void ActorTimes::Add(size_t method, raft::Duration took) {
-  runs_[method % runs_.size()] = {
-      static_cast<uint32_t>(method),
-      static_cast<uint32_t>(std::clamp<int64_t>(took.value(), 0, UINT32_MAX))};
+  const auto us =
+      static_cast<uint32_t>(std::clamp<int64_t>(took.value(), 0, UINT32_MAX));
+  size_t i = 0;
+  while (i + 1 < runs_.size() && runs_[i].method != method) ++i;
+  const uint32_t before = runs_[i].method == method ? runs_[i].last_us : us;
+  for (; i > 0; --i) runs_[i] = runs_[i - 1];
+  runs_[0] = {static_cast<uint32_t>(method), us, std::min(us, before)};
 }
 
 std::optional<raft::Duration> ActorTimes::Find(size_t method) const {
-  const Run& run = runs_[method % runs_.size()];
-  if (run.method != method) return std::nullopt;
-  return raft::Micros(run.micros);
+  for (const Run& run : runs_) {
+    if (run.method == method) return raft::Micros(run.usual_us);
+  }
+  return std::nullopt;
 }
 
 ThreadShares::Claim ThreadShares::NewClaim(SessionId caller,
@@ -38,17 +43,22 @@ ThreadShares::Claim ThreadShares::NewClaim(SessionId caller,
   const uint64_t as_caller = busy == weights_.end()
                                  ? weight * (weights_.size() + 1)
                                  : (busy->second + weight) * weights_.size();
-  return {clock_ + std::min<uint64_t>(weight * keys, as_caller), caller, weight,
-          share_};
+  const uint64_t as_key = weight * keys;
+  // With an equal share alone, a rare slow call could never meet its timeout.
+  const uint64_t as_last = total_weight_ + weight;
+  const uint64_t tag = clock_ + std::min({as_key, as_caller, as_last});
+  return {tag, caller, weight, share_};
 }
 
 void ThreadShares::Add(const Claim& claim) {
   weights_[claim.caller.value()] += claim.weight;
+  total_weight_ += claim.weight;
 }
 
 void ThreadShares::Remove(const Claim& claim) {
   const auto busy = weights_.find(claim.caller.value());
   busy->second -= claim.weight;
+  total_weight_ -= claim.weight;
   if (busy->second == 0) weights_.erase(busy);
 }
 

@@ -1,9 +1,10 @@
 // ThreadShares orders the batches of calls that wait for the threads of one
 // host, by fair queuing. Its clock counts the thread time that batches have
 // used. A batch's tag is the time at which it would end if all busy keys shared
-// the threads equally, or if all busy callers did, whichever is sooner. The
-// lowest tag runs first. Under overload the highest tags become late, so the
-// refusals fall on the heaviest keys of the heaviest callers.
+// the threads equally, or if all busy callers did, or if it ran after all
+// current batches, whichever is soonest. The lowest tag runs first. Under
+// overload the highest tags become late, so the refusals fall on the heavy keys
+// of the heavy callers.
 //
 // Keys alone would not do, because a job that uses each key once looks lighter
 // than any busy key. Callers alone would not do, because one program can send
@@ -26,15 +27,17 @@ namespace raregistry::registry {
 class ActorTimes {
  public:
   void Add(size_t method, raft::Duration took);
+  // Ignores a single slow run.
   std::optional<raft::Duration> Find(size_t method) const;
 
  private:
   struct Run {
     uint32_t method = UINT32_MAX;
-    uint32_t micros = 0;
+    uint32_t last_us = 0;
+    uint32_t usual_us = 0;
   };
 
-  std::array<Run, 4> runs_;
+  std::array<Run, 4> runs_;  // the latest first
 };
 
 // Describes the first call that waits for an actor.
@@ -42,7 +45,7 @@ struct WaitingCall {
   size_t method = 0;    // see HostLoad::FindMethod
   bool nested = false;  // a handler may be waiting for one of the actor's calls
   SessionId caller = {};
-  // The method's last run time on this actor, if it is known.
+  // The method's run time on this actor, if it is known.
   std::optional<raft::Duration> took = std::nullopt;
 };
 
@@ -74,6 +77,7 @@ class ThreadShares {
  private:
   uint64_t clock_ = 0;
   uint64_t share_ = 0;  // the thread time of a key that was always busy
+  uint64_t total_weight_ = 0;
   // The sum of each caller's weights. It is never iterated.
   absl::flat_hash_map<uint64_t, uint64_t> weights_;
 };

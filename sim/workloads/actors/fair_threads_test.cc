@@ -161,6 +161,14 @@ TEST_F(FairThreadsTest, TheRefusalsFallOnHotKeysThatAreGreedy) {
   EXPECT_LT(percent[2], 50);
 }
 
+TEST_F(FairThreadsTest, ASlowCallRunsBesideManyBusySessions) {
+  const CallStream slow{
+      .per_second = 1, .took_ms = 1'000, .method = 1'000, .timeout_ms = 2'500};
+  const CallStream busy{
+      .caller = 1, .keys = 40, .per_second = 400, .took_ms = 50, .callers = 40};
+  EXPECT_GE(Serve({slow, busy})[0], 95);
+}
+
 TEST_F(FairThreadsTest, StartHooksCountAsThreadTime) {
   const CallStream quick{.keys = 1, .took_ms = 1};
   const CallStream fresh{.per_second = 60, .from_ms = 1'000};
