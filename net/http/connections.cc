@@ -32,10 +32,6 @@ constexpr size_t kSmallInputBytes = 8 << 10;
 constexpr size_t kSmallOutputBytes = 4 << 10;
 constexpr raft::Duration kRefreshOutputsEvery = raft::Millis(1);
 
-HttpResponse Unavailable(std::string_view detail) {
-  return registry::ErrorResponse(registry::Error::kUnavailable, detail);
-}
-
 }  // namespace
 
 HttpConnections::HttpConnections(TcpTransport* transport, Handler* handler,
@@ -247,8 +243,8 @@ void HttpConnections::Respond(RequestId id, const HttpResponse& response) {
     ChargeResults(id, response.body.size());
     if (ChooseVictim(connection->id) == connection->id.value()) {
       ++refusals_;
-      return RefuseAndClose(connection,
-                            Unavailable(connection->claim.DetailOfRefusal()));
+      return RefuseAndClose(
+          connection, RefusalFor(*connection, registry::kClientHoldsTooMuch));
     }
   }
   Send(connection, EncodeResponse(response, Sender(), connection->keep_alive,
@@ -360,6 +356,9 @@ void HttpConnections::Charge(Connection* connection) {
   if (!exempt) {
     holding.size += connection->request_bytes + connection->result_bytes +
                     connection->output_bytes;
+  } else if (connection->output_bytes > kUnreadMax) {  // an earlier response
+    holding.size += connection->output_bytes;
+    holding.revocable = input > 0;
   }
   memory_.Set(connection->id.value(), holding);
   if (!connection->long_body) return;
@@ -431,14 +430,25 @@ void HttpConnections::Shed(ConnectionId newcomer) {
     Revoke(Find(ConnectionId(*victim)), kTooManyLongBodies);
   }
   while (const auto victim = ChooseVictim(newcomer)) {
-    Connection* connection = Find(ConnectionId(*victim));
-    Revoke(connection, connection->claim.DetailOfRefusal());
+    Revoke(Find(ConnectionId(*victim)), registry::kClientHoldsTooMuch);
   }
   shedding_ = false;
 }
 
-void HttpConnections::Revoke(Connection* connection,
-                             const std::string& detail) {
+HttpResponse HttpConnections::RefusalFor(const Connection& connection,
+                                         std::string_view why) const {
+  const uint64_t size = connection.request_bytes + connection.result_bytes;
+  if (connection.result_bytes == 0 ||
+      registry::ClientShares::LimitForLoneClient(size) < memory_.limit()) {
+    return connection.claim.Refusal(why);
+  }
+  return registry::Refusal(
+      413,
+      "the response does not fit into this node's memory; narrow the list with "
+      "prefix=PREFIX, or read it in pages");
+}
+
+void HttpConnections::Revoke(Connection* connection, std::string_view why) {
   if (connection->output_bytes > 0 && transport_->Unsent(connection->id) == 0) {
     return Charge(connection);  // Its client has just read the output.
   }
@@ -448,13 +458,13 @@ void HttpConnections::Revoke(Connection* connection,
     return Abort(connection);
   }
   if (connection->state == State::kReading) {
-    return RefuseAndClose(connection, Unavailable(detail));
+    return RefuseAndClose(connection, RefusalFor(*connection, why));
   }
   const RequestId request = connection->request;
   if (connection->state == State::kServing) {
-    RespondAndClose(request, Unavailable(detail));
+    RespondAndClose(request, RefusalFor(*connection, why));
   } else {
-    handler_->OnStreamRefused(request, detail);
+    handler_->OnStreamRefused(request, std::string(why));
     EndStream(request);
   }
   handler_->OnConnectionLost(request);

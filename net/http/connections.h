@@ -162,8 +162,10 @@ class HttpConnections {
   void Charge(Connection* connection);
   std::optional<uint64_t> ChooseVictim(registry::ConnectionId newcomer);
   void Shed(registry::ConnectionId newcomer);
+  registry::HttpResponse RefusalFor(const Connection& connection,
+                                    std::string_view why) const;
   // May destroy `connection`.
-  void Revoke(Connection* connection, const std::string& detail);
+  void Revoke(Connection* connection, std::string_view why);
   void FinishRequest(Connection* connection);
   void CloseGracefully(Connection* connection);
   // Both destroy `connection`. Abort also tells the handler that its request is

@@ -253,9 +253,8 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     }
     const auto target = registry::ParseTarget(header.request.target);
     return {PayerOf(account, who.host),
-            target.ok()
-                ? KindOfClaim(header.request.method, *target, body_bytes)
-                : MemoryClaim::Kind::kOther};
+            target.ok() ? KindOfClaim(header.request, *target, body_bytes)
+                        : MemoryClaim::Kind::kOther};
   }
 
   void CountRequest(const OtherSide& who, std::string_view account) {
@@ -292,7 +291,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     }
     const MemoryClaim claim{
         PayerOf(secret == SecretStatus::kAccount ? account : "", who.host),
-        KindOfClaim(request.method, *target, request.body.size())};
+        KindOfClaim(request, *target, request.body.size())};
     if (!connections_.Admit(id, claim, request)) return;
     if (const auto page = ServeErrorPage(request, *target)) {
       return connections_.Respond(id, *page);

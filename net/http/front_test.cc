@@ -249,6 +249,11 @@ TEST_F(FrontMemoryTest, CallsOutliveTheirConnectionsAndRenewalsPass) {
     visitors_.back()->Write(std::string("POST ") + kCall +
                             " HTTP/1.1\r\nHost: localhost\r\n\r\n");
   }
+  Visitor browser(front_->address());
+  browser.Ask("/v1/changes/registry?output=stream",
+              "Accept: text/event-stream\r\n");
+  EXPECT_THAT(browser.Hear(),
+              testing::AllOf(HasSubstr("200 OK"), HasSubstr(kTooMuch)));
   EXPECT_THAT(Put("/v1/sessions/s", kGreedy), HasSubstr("412 Pre"));
   EXPECT_THAT(Put("/v1/metadata/registry/key", kModest), HasSubstr("412 Pre"));
   for (const auto& visitor : visitors_) visitor->Reset();
@@ -259,8 +264,8 @@ TEST_F(FrontMemoryTest, CallsOutliveTheirConnectionsAndRenewalsPass) {
 TEST(MemoryClaimTest, OnlySmallRenewalsAndReleasesAreExempt) {
   const auto exempt = [](const char* method, const char* target,
                          size_t bytes = 0) {
-    return KindOfClaim(method, *registry::ParseTarget(target), bytes) ==
-           MemoryClaim::Kind::kExempt;
+    return KindOfClaim({.method = method}, *registry::ParseTarget(target),
+                       bytes) == MemoryClaim::Kind::kExempt;
   };
   EXPECT_TRUE(exempt("PUT", "/v1/sessions/s?ttl=5s&hold"));
   EXPECT_TRUE(exempt("DELETE", "/v1/sessions/s"));

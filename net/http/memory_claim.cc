@@ -1,14 +1,15 @@
 #include "net/http/memory_claim.h"
 
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "registry/http_api/call_sessions.h"
-#include "registry/http_api/response.h"
 
 namespace raregistry::net {
 namespace {
 
+constexpr char kEventStreamType[] = "text/event-stream";
 // A larger value would let an exempt request hold much memory.
 constexpr size_t kRenewalBodyBytesMax = 4 << 10;
 
@@ -30,11 +31,16 @@ bool RenewsOrReleases(std::string_view method,
 // by the cluster client, and in that client's output.
 size_t MemoryClaim::copies() const { return kind == Kind::kCall ? 2 : 3; }
 
-// After the prefix, clients repeat even a call on another node.
-std::string MemoryClaim::DetailOfRefusal() const {
+registry::HttpResponse MemoryClaim::Refusal(std::string_view why) const {
+  // After the prefix, clients repeat even a call on another node.
   std::string detail(kind == Kind::kCall ? registry::kNotRelayed : "");
-  detail += registry::kClientHoldsTooMuch;
-  return detail;
+  detail += why;
+  if (kind == Kind::kEventSource) {
+    // A browser would not come back after any other status.
+    return {.type = kEventStreamType,
+            .body = ": " + detail + "\nretry: 10000\n\n"};
+  }
+  return registry::ErrorResponse(registry::Error::kUnavailable, detail);
 }
 
 uint64_t PayerOf(std::string_view account, std::string_view address) {
@@ -42,14 +48,18 @@ uint64_t PayerOf(std::string_view account, std::string_view address) {
   return account.empty() ? hash(address) : ~hash(account);
 }
 
-MemoryClaim::Kind KindOfClaim(std::string_view method,
+MemoryClaim::Kind KindOfClaim(const registry::HttpRequest& request,
                               const registry::HttpTarget& target,
                               size_t body_bytes) {
   using Kind = MemoryClaim::Kind;
+  if (request.method == "GET" && request.accept == kEventStreamType) {
+    return Kind::kEventSource;
+  }
   if (IsCall(target) && !target.parameters.contains("output")) {
     return Kind::kCall;
   }
-  return body_bytes <= kRenewalBodyBytesMax && RenewsOrReleases(method, target)
+  return body_bytes <= kRenewalBodyBytesMax &&
+                 RenewsOrReleases(request.method, target)
              ? Kind::kExempt
              : Kind::kOther;
 }

@@ -5,10 +5,10 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <string>
 #include <string_view>
 
 #include "registry/http_api/request.h"
+#include "registry/http_api/response.h"
 
 namespace raregistry::net {
 
@@ -19,8 +19,9 @@ inline constexpr size_t kOpenTlsBytes = 16 << 10;
 
 struct MemoryClaim {
   enum class Kind : uint8_t {
-    kExempt,  // a renewal, a release or a health check
-    kCall,    // without a stream
+    kExempt,       // a renewal, a release or a health check
+    kCall,         // without a stream
+    kEventSource,  // a browser's stream
     kOther,
   };
   uint64_t client = 0;
@@ -28,12 +29,12 @@ struct MemoryClaim {
 
   // How many copies of its bytes the request can need at once.
   size_t copies() const;
-  std::string DetailOfRefusal() const;
+  registry::HttpResponse Refusal(std::string_view why) const;
 };
 
 // `account` is empty if the client has not proved that it has one.
 uint64_t PayerOf(std::string_view account, std::string_view address);
-MemoryClaim::Kind KindOfClaim(std::string_view method,
+MemoryClaim::Kind KindOfClaim(const registry::HttpRequest& request,
                               const registry::HttpTarget& target,
                               size_t body_bytes);
 // Whether the target is below /v1/calls.

@@ -28,6 +28,8 @@ void HttpSubscriptions::Postpone(registry::HttpRequestId id,
   OnChanged({{registry::SubscriptionId(id.value())},
              registry::SubscriptionChanged::Kind::kWaiting,
              why});
+  streams_.SetPaused(id, false, Now());  // A slow reader needs the cause too.
+  PerformEffects();
   OnConnectionLost(id);
   connections_->EndStream(id);
 }

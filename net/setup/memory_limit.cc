@@ -16,9 +16,9 @@ namespace {
 constexpr uint64_t kProcessBytes = 16 << 20;
 constexpr uint64_t kSnapshotBytesMin = 1 << 20;
 constexpr uint64_t kHistoryBytesMin = 1 << 20;
-constexpr uint64_t kHttpShareMin = 4 << 20;
-// The sum of the minimums in DivideSpareMemory, for a leader of five members.
-constexpr uint64_t kBufferBytesMin = 33 << 20;
+constexpr uint64_t kHttpShareMin = 8 << 20;
+// The least in which DivideSpareMemory fits the buffers of a leader of five.
+constexpr uint64_t kBufferBytesMin = 36 << 20;
 // The size of the in-memory Raft log, in multiples of Limits::snapshot_bytes.
 // The next snapshot starts after at most twice that size, and the entries of
 // the previous snapshot stay in memory until then.

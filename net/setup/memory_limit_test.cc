@@ -78,8 +78,8 @@ TEST(TakeMemoryLimit, ReportsWhatDoesNotFit) {
 TEST(TakeMemoryLimit, TheBuffersPayForHttpClients) {
   constexpr uint64_t kFeatures = 30 * kMib;
   EXPECT_EQ(HttpShareOf(256 * kMib, kFeatures, {}), 74 * kMib / 3);
-  EXPECT_EQ(HttpShareOf(64 * kMib, kFeatures, {}), 4 * kMib);
-  for (uint64_t limit = 200 * kMib; limit < 20'000 * kMib; limit += limit / 8) {
+  EXPECT_EQ(HttpShareOf(64 * kMib, kFeatures, {}), 8 * kMib);
+  for (uint64_t limit = 192 * kMib; limit < 20'000 * kMib; limit += limit / 8) {
     registry::ReplicaOptions with;
     with.members.resize(5);
     registry::ReplicaOptions without = with;

@@ -13,14 +13,13 @@
 namespace raregistry::net {
 namespace {
 
-constexpr uint64_t kFeatureBytes = 4 << 20;
-
 bool HasRecorder(const RegistrydConfig& config) {
   return config.recorder_mib > 0 && config.record.empty();
 }
 
 // The memory of the optional features, without their connections.
 uint64_t FeatureBytes(const RegistrydConfig& config) {
+  constexpr uint64_t kFeatureBytes = 4 << 20;
   const auto recorder = static_cast<uint64_t>(config.recorder_mib) << 20;
   const bool tls = !config.peer_tls.empty() || !config.client_tls.empty();
   // A checkpoint has up to 1/16 of the recorder's size, and is copied once.
@@ -36,7 +35,7 @@ uint64_t DivideMemory(const RegistrydConfig& config, ServerOptions* options) {
   const uint64_t http = config.http_listen.empty()
                             ? 0
                             : HttpShareOf(limit, features, options->replica);
-  options->http_memory = kFeatureBytes + http;
+  options->http_memory = http;
   return TakeMemoryLimit(limit, features + http, &options->replica);
 }
 

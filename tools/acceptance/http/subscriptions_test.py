@@ -154,6 +154,9 @@ class MemoryTest(UsersCase):
         metrics = self.cluster.metrics("2")
         self.assertLessEqual(metrics["http_bytes"], metrics["http_limit_bytes"])
         self.ok("GET", "names/first/1", node="2")
+        for key in range(100, 150):
+            self.ok("PUT", f"names/first/{key}?session={session}", "v" * 60_000)
+        self.refused(413, "invalid", "GET", "names/first?output=value", node="3")
 
 
 if __name__ == "__main__":
