@@ -76,11 +76,15 @@ class FairThreadsTest : public testing::Test {
 };
 
 TEST_F(FairThreadsTest, AQuickKeyKeepsItsCallsBesideABatchJob) {
-  for (const size_t caller : {0, 1}) {
-    EXPECT_GE(Serve({{.caller = caller, .keys = 1}, kBatchJob})[0], 95);
+  CallStream job = kBatchJob;
+  job.per_second = 300;  // so that its calls soon become late
+  for (const CallStream& quick :
+       {CallStream{.keys = 1}, CallStream{.caller = 1, .keys = 1},
+        CallStream{.caller = 1, .keys = 1, .from_ms = 8'000}}) {
+    const std::vector<int> percent = Serve({quick, job});
+    EXPECT_GE(percent[0], 95);
+    EXPECT_LT(percent[1], 90);
   }
-  const CallStream late{.caller = 1, .keys = 1, .from_ms = 8'000};
-  EXPECT_GE(Serve({late, kBatchJob})[0], 95);
 }
 
 TEST_F(FairThreadsTest, AJobGainsNothingFromManySessions) {
