@@ -89,6 +89,9 @@ class LoadingNeighbor : public Neighbor {
   std::string Key(uint64_t number) const {
     return absl::StrCat(account_, "/", process_, "/", number % load_.keys);
   }
+  std::string Name(uint64_t held) const {
+    return absl::StrCat(Key(0), "/name", held);
+  }
   std::string Padded(std::string text) const {
     text.resize(std::max(text.size(), load_.bytes), ' ');
     return text;
@@ -98,7 +101,7 @@ class LoadingNeighbor : public Neighbor {
     for (uint64_t held = 1; held <= kNames; ++held) {
       link_->Do(registry::HoldName{.held = registry::HeldId(held),
                                    .registry = kSharedNames,
-                                   .key = absl::StrCat(Key(0), "/name", held),
+                                   .key = Name(held),
                                    .deadline = raft::Time::Never(),
                                    .lock = held == kNames});
     }
@@ -140,9 +143,9 @@ class LoadingNeighbor : public Neighbor {
     registry::AskAboutName ask{
         .question = registry::QuestionId(number * kKinds + kind),
         .registry = kSharedNames,
-        .key = Key(number),
-        .body = registry::ReadOperation(
-            registry::Lookup{kSharedNames, Key(number)}),
+        .key = kind == kWrites ? Key(number) : Name(1),
+        .body =
+            registry::ReadOperation(registry::Lookup{kSharedNames, Name(1)}),
         .deadline = deadline};
     if (kind == kWrites) {
       ask.body = registry::Operation(
