@@ -59,11 +59,13 @@ MemberLog::MemberLog(Callback callback, std::string_view level)
 }
 
 void MemberLog::Write(net::Severity severity, const std::string& text) {
-  const bool exempt = always_audits_ && text.starts_with("audit ");
-  if (LevelOf(severity) < threshold_ && !exempt) return;
-  // A burst of audit lines must leave room for warnings.
-  const size_t shares = severity == net::Severity::kInfo ? 1 : 2;
-  if (queued_ >= shares * kQueuedMessagesMax) {
+  const bool audit = text.starts_with("audit ");
+  if (LevelOf(severity) < threshold_ && !(audit && always_audits_)) return;
+  // A burst of changes in a registry must leave room for warnings, and for the
+  // changes to accounts and members.
+  const bool urgent = severity != net::Severity::kInfo ||
+                      (audit && text.find(" registry=") == text.npos);
+  if (queued_ >= (urgent ? 2 : 1) * kQueuedMessagesMax) {
     ++dropped_;
     return;
   }

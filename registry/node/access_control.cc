@@ -196,7 +196,8 @@ void AccessControl::Audit(const StateMachine& state, ConnectionId connection,
   if (what.account.empty()) what.account = AccountOf(state, connection);
   // A burst of changes in one registry is merged, which leaves room for the
   // changes to accounts and members.
-  if (audited_.size() >= 2 * kAuditedMax) {
+  const size_t room = what.registry.empty() ? kAuditedMax : kAuditedMax / 2;
+  if (audited_.size() >= kAuditedMax + room) {
     what = {.account = "-", .action = "omitted", .count = 1};
   } else if (audited_.size() >= kAuditedMax && !what.registry.empty()) {
     what.count = 1;

@@ -99,6 +99,13 @@ void ActionFinder::OnRequest(const registry::ClientReceived& received,
             if (!command.has_value()) return;
             if (auto what = registry::AccessControl::ToAudit(state, *command)) {
               request = {*std::move(what), command->session, command->sequence};
+            } else if (const auto* save = std::get_if<registry::SaveRecord>(
+                           &command->operation);
+                       save != nullptr && save->calls.empty()) {
+              // Whether it is audited depends on a signature that it lacks yet.
+              request = {{.action = "save", .key = save->key},
+                         command->session,
+                         command->sequence};
             }
           },
           [&](const registry::ReadRequest& body) {
@@ -162,8 +169,8 @@ void ActionFinder::OnStep(const registry::Event& event,
     if (!what.has_value()) continue;
     const auto request = std::ranges::find_if(answered, [&](const auto& one) {
       return one.session == command->session &&
-             one.sequence == command->sequence &&
-             one.what.action == what->action && one.what.key == what->key;
+             one.sequence == command->sequence && !one.what.action.empty() &&
+             one.what.key == what->key;
     });
     std::string result = " (result not recorded)";
     if (request != answered.end()) {

@@ -222,6 +222,14 @@ TEST(AccessControl, ABurstOfRecordsLeavesRoomForAnAccountChange) {
   EXPECT_EQ(events[kAuditedMax].key, "");
   EXPECT_EQ(events[kAuditedMax].revision, Revision(kAuditedMax));
   EXPECT_EQ(events.back().action, "account-create");
+
+  // The changes of two alternating clients cannot be merged.
+  for (size_t i = 0; i < 3 * kAuditedMax; ++i) {
+    access.Audit(state, ConnectionId(i % 2),
+                 {.action = "record-put", .registry = "r"});
+  }
+  access.Audit(state, ConnectionId(1), {.action = "account-create"});
+  EXPECT_EQ(access.TakeAudited().back().action, "account-create");
 }
 
 TEST(QuotaWindow, AWrongSecretSharesTheRateOfAnonymous) {

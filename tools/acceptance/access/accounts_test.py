@@ -126,7 +126,7 @@ class AccountsTest(unittest.TestCase):
         session = held["registration"]["session"]
         run(f"end-session {session}", f"end-session of={session} result=ok")
         run("create t.hosts --kind=duplicate")
-        run("send t k --method=m --delay=1h")
+        run("send t k m --delay=1h")
         run("messages discard t", "message-discard .*result=ok")
         run("drop t.hosts", 'drop registry="t.hosts" result=ok')
         run("account create a --allow=read:t", "account-create of=a result=ok")
