@@ -207,7 +207,10 @@ void Batches::EndTurn(Host* host, Object* object, const BatchRun& run,
   const bool ran_calls = std::exchange(object->runs_calls, false);
   if (ran_calls) host->shares.Remove(object->claim);
   if (ran_calls && object->nested) --host->nested;
-  if (host->running == 1) host->crowded = false;
+  if (host->running == 1) {
+    host->crowded = false;
+    host->highest_tag = 0;
+  }
   if (run.recalled) return;
   raft::Duration took = run.setup;
   for (const ActorResult& one : run.results) took = took + one.took.value();

@@ -174,12 +174,17 @@ TEST_F(HostingPartTest, ARefusedSlowCallLeavesNoBurdenBehind) {
   EXPECT_EQ(batches.NextDeferred(type_), ActivationId());
 }
 
-TEST(ActorTimesTest, KeepTheLatestMethodsAndIgnoreOneSlowRun) {
+TEST(ActorTimesTest, KeepSeveralMethodsAndIgnoreOneSlowRun) {
   ActorTimes times;
-  for (const size_t method : {1, 5, 9, 1, 13, 17})
-    times.Add(method, raft::Millis(1));
-  EXPECT_EQ(times.Find(5), std::nullopt);
-  EXPECT_EQ(times.Find(9), raft::Millis(1));
+  int found = 0;
+  for (int round = 0; round < 2; ++round) {
+    for (const size_t method : {1, 5, 9, 13, 2}) {
+      found += times.Find(method).has_value() ? 1 : 0;
+      times.Add(method, raft::Millis(1));
+    }
+  }
+  EXPECT_EQ(found, 3);
+  EXPECT_EQ(times.Find(3), std::nullopt);
   for (const int expected : {1, 200}) {
     times.Add(1, raft::Millis(200));
     EXPECT_EQ(times.Find(1), raft::Millis(expected));

@@ -20,11 +20,15 @@ uint64_t BatchCost(raft::Duration took) {
 void ActorTimes::Add(size_t method, raft::Duration took) {
   const auto us =
       static_cast<uint32_t>(std::clamp<int64_t>(took.value(), 0, UINT32_MAX));
-  size_t i = 0;
-  while (i + 1 < runs_.size() && runs_[i].method != method) ++i;
-  const uint32_t before = runs_[i].method == method ? runs_[i].last_us : us;
-  for (; i > 0; --i) runs_[i] = runs_[i - 1];
-  runs_[0] = {static_cast<uint32_t>(method), us, std::min(us, before)};
+  for (Run& run : runs_) {
+    if (run.method != method && run.method != Run().method) continue;
+    const uint32_t before = run.method == method ? run.last_us : us;
+    run = {static_cast<uint32_t>(method), us, std::min(us, before)};
+    return;
+  }
+  // The choice is arbitrary. If the oldest entry went, five methods in rotation
+  // would never be found.
+  runs_[(method + us) % runs_.size()] = {static_cast<uint32_t>(method), us, us};
 }
 
 std::optional<raft::Duration> ActorTimes::Find(size_t method) const {
@@ -45,7 +49,9 @@ ThreadShares::Claim ThreadShares::NewClaim(SessionId caller,
                                  : (busy->second + weight) * weights_.size();
   const uint64_t as_key = weight * keys;
   // With an equal share alone, a rare slow call could never meet its timeout.
-  const uint64_t as_last = total_weight_ + weight;
+  // A key that keeps making such calls has a debt, and gets only its share.
+  const uint64_t as_last =
+      total_weight_ + weight + std::min(debt, BatchCost(expected)) * keys;
   const uint64_t tag = clock_ + std::min({as_key, as_caller, as_last});
   return {tag, caller, weight, share_};
 }

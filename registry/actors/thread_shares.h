@@ -37,7 +37,7 @@ class ActorTimes {
     uint32_t usual_us = 0;
   };
 
-  std::array<Run, 4> runs_;  // the latest first
+  std::array<Run, 4> runs_;
 };
 
 // Describes the first call that waits for an actor.

@@ -173,6 +173,19 @@ TEST_F(FairThreadsTest, ASlowCallRunsBesideManyBusySessions) {
   EXPECT_GE(Serve({slow, busy})[0], 95);
 }
 
+// The light keys need 12 threads, which is less than their share.
+TEST_F(FairThreadsTest, SlowKeysThatAreAlwaysBusyGetOnlyTheirShare) {
+  const CallStream light{
+      .keys = 300, .per_second = 600, .took_ms = 20, .timeout_ms = 2'000};
+  const CallStream slow{.caller = 1,
+                        .keys = 32,
+                        .per_second = 40,
+                        .took_ms = 1'000,
+                        .method = 1'000,
+                        .callers = 4};
+  EXPECT_GE(Serve({light, slow})[0], 95);
+}
+
 TEST_F(FairThreadsTest, StartHooksCountAsThreadTime) {
   const CallStream quick{.keys = 1, .took_ms = 1};
   const CallStream fresh{.per_second = 60, .from_ms = 1'000};
