@@ -145,6 +145,7 @@ TEST_F(HostQuotaTest, AWriterCannotPoseAsAHost) {
            {{Right::kWrite, "r", "a"}, {Right::kWrite, "r.hosts"}},
            {}}) {
     Administer(ChangeAccount{"program", AllowAccount{grants}});
+    world->Run(raft::Millis(100));  // The follower applies the change.
     EXPECT_TRUE(Refuses(host, Save()));
     EXPECT_TRUE(Refuses(host, Activation("a2")));
     EXPECT_TRUE(Refuses(host, EndProcess{kActor}));
