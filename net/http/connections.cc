@@ -358,7 +358,7 @@ void HttpConnections::Charge(Connection* connection) {
                     connection->output_bytes;
   } else if (connection->output_bytes > kUnreadMax) {  // an earlier response
     holding.size += connection->output_bytes;
-    holding.revocable = input > 0;
+    holding.revocable = input > 0 || !unfinished_.contains(connection->request);
   }
   memory_.Set(connection->id.value(), holding);
   if (!connection->long_body) return;
@@ -437,9 +437,14 @@ void HttpConnections::Shed(ConnectionId newcomer) {
 
 HttpResponse HttpConnections::RefusalFor(const Connection& connection,
                                          std::string_view why) const {
-  const uint64_t size = connection.request_bytes + connection.result_bytes;
-  if (connection.result_bytes == 0 ||
-      registry::ClientShares::LimitForLoneClient(size) < memory_.limit()) {
+  if (connection.claim.kind == MemoryClaim::Kind::kEventSource &&
+      connection.state == State::kServing) {
+    // A browser would not come back after any other status.
+    HttpResponse stream = registry::BeginEventStream(connection.request).first;
+    stream.body.append(": ").append(why).append("\n\n");
+    return stream;
+  }
+  if (connection.result_bytes <= memory_.limit() / 2) {
     return connection.claim.Refusal(why);
   }
   return registry::Refusal(

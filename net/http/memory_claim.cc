@@ -9,7 +9,6 @@
 namespace raregistry::net {
 namespace {
 
-constexpr char kEventStreamType[] = "text/event-stream";
 // A larger value would let an exempt request hold much memory.
 constexpr size_t kRenewalBodyBytesMax = 4 << 10;
 
@@ -35,11 +34,6 @@ registry::HttpResponse MemoryClaim::Refusal(std::string_view why) const {
   // After the prefix, clients repeat even a call on another node.
   std::string detail(kind == Kind::kCall ? registry::kNotRelayed : "");
   detail += why;
-  if (kind == Kind::kEventSource) {
-    // A browser would not come back after any other status.
-    return {.type = kEventStreamType,
-            .body = ": " + detail + "\nretry: 10000\n\n"};
-  }
   return registry::ErrorResponse(registry::Error::kUnavailable, detail);
 }
 
@@ -52,10 +46,16 @@ MemoryClaim::Kind KindOfClaim(const registry::HttpRequest& request,
                               const registry::HttpTarget& target,
                               size_t body_bytes) {
   using Kind = MemoryClaim::Kind;
-  if (request.method == "GET" && request.accept == kEventStreamType) {
+  const auto output = target.parameters.find("output");
+  const bool streams =
+      output == target.parameters.end()
+          ? target.path.size() > 1 && target.path[1] == "changes"
+          : output->second == "stream";
+  if (streams && request.method == "GET" &&
+      request.accept == "text/event-stream") {
     return Kind::kEventSource;
   }
-  if (IsCall(target) && !target.parameters.contains("output")) {
+  if (IsCall(target) && !streams) {
     return Kind::kCall;
   }
   return body_bytes <= kRenewalBodyBytesMax &&

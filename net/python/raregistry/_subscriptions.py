@@ -22,6 +22,7 @@ _PAUSE = 0.1  # before reconnecting
 # While the nodes have no memory for the subscription, the pause doubles.
 _REFUSED_PAUSE = 2.0
 _REFUSED_PAUSE_MAX = 32.0
+_REFUSED_INTERVAL = 0.2  # between the attempts of all refused subscriptions
 # The details of two `waiting` events begin with these texts.
 _NODE_STOPS = "this node did not relay the call: it is shutting down"
 _SPARES_MAJORITY = "the actor's host may have crashed, and another crash could cost"
@@ -89,6 +90,10 @@ class Subscription:
                     nodes.abort(reply.exchange)
                 nodes.leave(reply.exchange.node)
             yield from nodes.scheduler.sleep(self._next_pause())
+            if holds_too_much(self.waiting):
+                turn = max(nodes.scheduler.now, nodes.resubscribe_at)
+                nodes.resubscribe_at = turn + _REFUSED_INTERVAL
+                yield Wait(turn)
 
     def _next_pause(self) -> float:
         """Subscriptions that were refused together must not return together."""

@@ -190,6 +190,31 @@ class LostRelayTest(unittest.TestCase):
         self.is_after_crash("")
         self.assertLess(self.exchange.started - times[-1], 1)
 
+    def test_refused_subscriptions_take_turns(self) -> None:
+        machine = Machine(["a"], LEASE, TIMEOUT, "secret", {})
+        detail = "too many long messages are under way"
+        problem = json.dumps({"error": "unavailable", "detail": detail, "title": ""})
+
+        def subscribe(key: int) -> None:
+            where: Parameters = {"registry": "r", "key": key}
+            request = Request("POST", "/", where, stream=True, events=True)
+            state = Subscription(request, lambda _: None)
+            machine.start(Call(lambda _: state.follow(machine.nodes), state.on_end))
+
+        for key in range(100):
+            subscribe(key)
+        now, attempts = machine.scheduler.now, 0
+        end = now + 10
+        while now < end:
+            effects = machine.run(now)
+            for effect in effects:
+                if isinstance(effect, Send):
+                    attempts += 1
+                    effect.exchange.on_response(Response(503, problem.encode()))
+            if not effects:
+                now = machine.next_time()
+        self.assertIn(attempts, range(130, 150))
+
     def test_other_limits_add_no_parameter(self) -> None:
         for options in ({}, {"max_host_crashes": 2}):
             self.subscribe(**options)
