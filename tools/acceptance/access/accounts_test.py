@@ -96,10 +96,8 @@ class AccountsTest(unittest.TestCase):
         )
         tried = set()
 
-        def run(line, *expected):
-            words = line.replace("$", str(folder)).split()
-            tried.add(words[0])
-            output = self.ctl(*words, secret=admin)
+        def expect(command, *expected):
+            tried.add(command)
             for text in expected:
                 pattern = re.compile(f"audit account=admin \\S+ action={text}")
                 until(
@@ -109,6 +107,11 @@ class AccountsTest(unittest.TestCase):
                         for one in node.log
                     )
                 )
+
+        def run(line, *expected):
+            words = [word.replace("$", str(folder)) for word in line.split()]
+            output = self.ctl(*words, secret=admin)
+            expect(words[0], *expected)
             return output
 
         def ok(action, key, count=""):
@@ -132,13 +135,15 @@ class AccountsTest(unittest.TestCase):
         run("account create a --allow=read:t", "account-create of=a result=ok")
         run("debug dump", "dump result=ok")
         leader, follower, _ = self.cluster.roles()
-        run(f"member remove {follower}", f"member of=n{follower} result=ok")
-        run(f"transfer {leader}", "transfer of=")
+        self.cluster.transfer(follower, admin)
+        expect("transfer", f"transfer of=n{follower} result=ok")
+        run(f"member remove {leader}", f"member of=n{leader} result=ok")
 
         # A new command needs a case above, unless it is as harmless as these.
         ordinary = """call completion count export health history keys list lock lookup
             registries run sessions status top update wait watch"""
-        commands = self.cluster.run_ctl("completion", "words", text=True).stdout
+        argv = [REGISTRYCTL, "completion", "words"]
+        commands = subprocess.check_output(argv, text=True)
         self.assertEqual(set(commands.split()), tried | set(ordinary.split()))
 
     def test_secrets_are_replaced(self):
