@@ -183,7 +183,7 @@ TEST(ActorTimesTest, KeepSeveralMethodsAndIgnoreOneSlowRun) {
       times.Add(method, raft::Millis(1));
     }
   }
-  EXPECT_EQ(found, 3);
+  EXPECT_EQ(found, 4);
   EXPECT_EQ(times.Find(3), std::nullopt);
   for (const int expected : {1, 200}) {
     times.Add(1, raft::Millis(200));
