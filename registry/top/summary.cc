@@ -40,6 +40,15 @@ uint64_t Rate(float rate) {
   return rate > 0 ? static_cast<uint64_t>(std::clamp(rate, 1.0F, 1e9F)) : 0;
 }
 
+// On an overloaded host, a quick key goes first. It then waits no longer than
+// the slow handlers of other keys take, and is not the cause of the overload.
+bool WaitsOnlyForAThread(const top::HostReport& host, const top::KeyLoad& key) {
+  return std::ranges::any_of(host.keys(), [&](const top::KeyLoad& other) {
+    return other.key() != key.key() &&
+           other.handler_micros() >= key.wait_micros() / 2;
+  });
+}
+
 TopCell Measured(uint64_t value) {
   return value > 0 ? TopCell(value) : TopCell();
 }
@@ -369,7 +378,8 @@ class Diagnosis {
       }
       const bool saturated =
           calls * key.handler_micros() >= kSaturatedMicrosPerSecond;
-      const bool dominates = 2 * calls >= Rate(report.calls_per_second());
+      const bool dominates = 2 * calls >= Rate(report.calls_per_second()) &&
+                             !WaitsOnlyForAThread(report, key);
       const bool harms = refuses || key.wait_micros() >= kLongWaitMicros;
       if (!harms || !(saturated || dominates)) continue;
       return Warn("hot_key", calls, " calls/s",

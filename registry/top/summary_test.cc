@@ -111,6 +111,18 @@ TEST_F(TopSummaryTest, HotKey) {
   Expect(hot + ", and the host refuses 208 calls/s.");
 }
 
+TEST_F(TopSummaryTest, AQuickKeyBesideABatchIsNotHot) {
+  top::KeyLoad* batch = load->add_keys();
+  batch->set_key("r1");
+  batch->set_calls_per_second(1);
+  batch->set_handler_micros(90'000);
+  load->set_refused_per_second(19);
+  key->set_wait_micros(30'000);
+  EXPECT_TRUE(Warnings().starts_with("host_full")) << Warnings();
+  key->set_wait_micros(900'000);
+  EXPECT_TRUE(Warnings().starts_with("hot_key")) << Warnings();
+}
+
 TEST_F(TopSummaryTest, SlowHandler) {
   key->set_handler_micros(800'000);
   Expect(
