@@ -61,10 +61,12 @@ TEST_F(ClientSharesTest, ALoneClientGetsNearlyAllAndKeepsWhatItHas) {
   EXPECT_EQ(held_.size(), 160U);
 }
 
-TEST_F(ClientSharesTest, ASecondGreedyClientGetsAnEqualShare) {
+TEST_F(ClientSharesTest, ASecondGreedyClientGetsAboutHalf) {
   Fill(kGreedyClient, 1'000);
   Fill(kOtherClient, 1'000);
-  EXPECT_NEAR(HeldBy(1), HeldBy(2), 1'000);
+  // With 6,000 free, each may hold 96,000, but with 5,000 only 80,000.
+  EXPECT_EQ(HeldBy(kGreedyClient), 84'000U);
+  EXPECT_EQ(HeldBy(kOtherClient), 80'000U);
   EXPECT_GT(shares_.total(), kSharedLimit * 95 / 100);
 }
 
