@@ -43,29 +43,32 @@ ThreadShares::Claim ThreadShares::NewClaim(SessionId caller,
                                            PaidAt paid_at, size_t keys) const {
   const uint64_t debt = std::max(paid_at.value(), share_) - share_;
   const uint64_t weight = debt + BatchCost(expected);
-  const auto busy = weights_.find(caller.value());
-  const uint64_t as_caller = busy == weights_.end()
-                                 ? weight * (weights_.size() + 1)
-                                 : (busy->second + weight) * weights_.size();
-  const uint64_t as_key = weight * keys;
-  // With an equal share alone, a rare slow call could never meet its timeout.
+  // With its key's share alone, a rare slow call could never meet its timeout.
   // A key that keeps making such calls has a debt, and gets only its share.
-  const uint64_t as_last =
-      total_weight_ + weight + std::min(debt, BatchCost(expected)) * keys;
+  const uint64_t repeated = std::min(debt, BatchCost(expected));
+  const auto busy = callers_.find(caller.value());
+  const Caller own = busy == callers_.end() ? Caller() : busy->second;
+  const size_t callers = callers_.size() + (own.keys == 0 ? 1 : 0);
+  const uint64_t as_key = weight * keys;
+  const uint64_t as_caller =
+      (own.weight + weight + repeated * own.keys) * callers;
+  const uint64_t as_last = total_weight_ + weight + repeated * keys;
   const uint64_t tag = clock_ + std::min({as_key, as_caller, as_last});
   return {tag, caller, weight, share_};
 }
 
 void ThreadShares::Add(const Claim& claim) {
-  weights_[claim.caller.value()] += claim.weight;
+  Caller& caller = callers_[claim.caller.value()];
+  caller.weight += claim.weight;
+  ++caller.keys;
   total_weight_ += claim.weight;
 }
 
 void ThreadShares::Remove(const Claim& claim) {
-  const auto busy = weights_.find(claim.caller.value());
-  busy->second -= claim.weight;
+  const auto busy = callers_.find(claim.caller.value());
+  busy->second.weight -= claim.weight;
   total_weight_ -= claim.weight;
-  if (busy->second == 0) weights_.erase(busy);
+  if (--busy->second.keys == 0) callers_.erase(busy);
 }
 
 // Keys and callers together are promised more time than there is, and estimates

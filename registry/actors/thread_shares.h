@@ -75,11 +75,16 @@ class ThreadShares {
   void NoteRun(uint64_t tag, raft::Duration took, size_t keys, PaidAt* paid_at);
 
  private:
+  // The sums over a caller's claims.
+  struct Caller {
+    uint64_t weight = 0;
+    uint64_t keys = 0;
+  };
+
   uint64_t clock_ = 0;
   uint64_t share_ = 0;  // the thread time of a key that was always busy
   uint64_t total_weight_ = 0;
-  // The sum of each caller's weights. It is never iterated.
-  absl::flat_hash_map<uint64_t, uint64_t> weights_;
+  absl::flat_hash_map<uint64_t, Caller> callers_;  // never iterated
 };
 
 }  // namespace raregistry::registry

@@ -177,13 +177,14 @@ TEST_F(FairThreadsTest, ASlowCallRunsBesideManyBusySessions) {
 TEST_F(FairThreadsTest, SlowKeysThatAreAlwaysBusyGetOnlyTheirShare) {
   const CallStream light{
       .keys = 300, .per_second = 600, .took_ms = 20, .timeout_ms = 2'000};
-  const CallStream slow{.caller = 1,
-                        .keys = 32,
-                        .per_second = 40,
-                        .took_ms = 1'000,
-                        .method = 1'000,
-                        .callers = 4};
-  EXPECT_GE(Serve({light, slow})[0], 95);
+  for (const size_t caller : {0, 1}) {
+    const CallStream slow{.caller = caller,
+                          .keys = 12,
+                          .per_second = 15,
+                          .took_ms = 1'000,
+                          .method = 1'000};
+    EXPECT_GE(Serve({light, slow})[0], 95) << caller;
+  }
 }
 
 TEST_F(FairThreadsTest, StartHooksCountAsThreadTime) {
