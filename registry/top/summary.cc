@@ -379,7 +379,7 @@ class Diagnosis {
       const bool saturated =
           calls * key.handler_micros() >= kSaturatedMicrosPerSecond;
       const bool dominates = 2 * calls >= Rate(report.calls_per_second()) &&
-                             !WaitsOnlyForAThread(report, key);
+                             !(refuses && WaitsOnlyForAThread(report, key));
       const bool harms = refuses || key.wait_micros() >= kLongWaitMicros;
       if (!harms || !(saturated || dominates)) continue;
       return Warn("hot_key", calls, " calls/s",

@@ -121,6 +121,11 @@ TEST_F(TopSummaryTest, AQuickKeyBesideABatchIsNotHot) {
   EXPECT_TRUE(Warnings().starts_with("host_full")) << Warnings();
   key->set_wait_micros(900'000);
   EXPECT_TRUE(Warnings().starts_with("hot_key")) << Warnings();
+  // Without refusals, nothing shows that threads are short.
+  batch->set_handler_micros(200'000);
+  key->set_wait_micros(300'000);
+  load->set_refused_per_second(0);
+  EXPECT_NE(Warnings().find("hot_key"), std::string::npos) << Warnings();
 }
 
 TEST_F(TopSummaryTest, SlowHandler) {

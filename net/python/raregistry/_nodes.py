@@ -63,7 +63,7 @@ class Nodes:
         self.checks = Gate(4)
         self._long_polls = Gate(128)
         self._short_polls = 0
-        self.resubscribe_at = -NEVER  # for the next one that a node has refused
+        self.resubscriptions = Gate(1)  # paces those that a node has refused
         self._waiting: list[dict[Exchange, None]] = [{} for _ in addresses]
         self._monitors: dict[int, Task] = {}
 

@@ -91,9 +91,10 @@ class Subscription:
                 nodes.leave(reply.exchange.node)
             yield from nodes.scheduler.sleep(self._next_pause())
             if holds_too_much(self.waiting):
-                turn = max(nodes.scheduler.now, nodes.resubscribe_at)
-                nodes.resubscribe_at = turn + _REFUSED_INTERVAL
-                yield Wait(turn)
+                with nodes.resubscriptions.ticket() as ticket:
+                    while not ticket.admitted:
+                        yield Wait(NEVER, ticket)
+                    yield from nodes.scheduler.sleep(_REFUSED_INTERVAL)
 
     def _next_pause(self) -> float:
         """Subscriptions that were refused together must not return together."""

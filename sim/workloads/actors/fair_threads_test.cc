@@ -187,6 +187,18 @@ TEST_F(FairThreadsTest, SlowKeysThatAreAlwaysBusyGetOnlyTheirShare) {
   }
 }
 
+TEST_F(FairThreadsTest, LightKeysOfOneCallerBesideSlowKeysOfSeveral) {
+  const CallStream light{
+      .keys = 300, .per_second = 600, .took_ms = 20, .timeout_ms = 2'000};
+  const CallStream slow{.caller = 1,
+                        .keys = 32,
+                        .per_second = 40,
+                        .took_ms = 1'000,
+                        .method = 1'000,
+                        .callers = 4};
+  EXPECT_GE(Serve({light, slow})[0], 95);
+}
+
 TEST_F(FairThreadsTest, StartHooksCountAsThreadTime) {
   const CallStream quick{.keys = 1, .took_ms = 1};
   const CallStream fresh{.per_second = 60, .from_ms = 1'000};
