@@ -317,6 +317,9 @@ std::vector<std::string> Worlds() {
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
   if (world == kClusterWorld) return "";
+  if (world == "neighbors" && options.profile == Profile::kDistant) {
+    return "--world=neighbors has no --profile=distant";
+  }
   if (world == "rejoin" && options.nodes > 5U) {
     return "--world=rejoin has at most 5 nodes";
   }

@@ -50,7 +50,6 @@ class NeighborsWorkload : public ProgramWorkload {
     const bool* const hosted = AddHosts();
     Process next = first + 1 + HostsOfNeighbors(spec);
     const auto add = [&](NeighborLoad load) {
-      load.timeout = host->distance.Timeout(load.timeout);
       const Process process = next++;
       return host->Add(process, std::make_unique<LoadingNeighbor>(
                                     host, process, hosted, std::move(load)));
@@ -191,8 +190,7 @@ class NeighborsWorkload : public ProgramWorkload {
 
   // A node counts each second by itself, and the first and last may be partial.
   void JudgeQuota(const NeighborTraffic& greedy, uint64_t nodes) {
-    const raft::Duration timeout =
-        host_->distance.Timeout(raft::Millis(spec_.Get("timeout_ms")));
+    const raft::Duration timeout = raft::Millis(spec_.Get("timeout_ms"));
     const uint64_t seconds =
         2 + (greedy_.front()->elapsed_us() + timeout.value()) / kSecond;
     const uint64_t most = quota() * seconds * nodes;
@@ -207,7 +205,7 @@ class NeighborsWorkload : public ProgramWorkload {
     absl::StrAppend(&text, ". The greedy program kept");
     for (const LoadingNeighbor::Kind kind : {kCalls, kWrites, kReads}) {
       const NeighborTraffic one = OfGreedy(kind);
-      if (one.sent == 0) continue;
+
       absl::StrAppend(&text, " ", one.succeeded, " of ", one.sent, " ",
                       one.name, ",");
     }
@@ -284,6 +282,9 @@ class NeighborsWorkload : public ProgramWorkload {
 std::string WhyInvalidNeighbors(const Scenario& scenario,
                                 const WorkloadSpec& spec) {
   if (!scenario.config.accounts) return "it needs `config accounts=yes`";
+  if (scenario.config.distance.round_trip_us > 0) {
+    return "its loads need quick commits, so it allows no distance";
+  }
   for (const char* name : {"threads", "processes", "keys", "modest_keys"}) {
     if (!spec.Has(name)) return absl::StrCat(name, " must be at least 1");
   }

@@ -264,7 +264,8 @@ TEST(NameWorldTest, HoldersLearnOfRemovalsWithinALease) {
 TEST(NameWorldTest, EveryWorldWorksAtADistance) {
   Sums sums;
   for (const std::string& world : Worlds()) {
-    if (world == "race") continue;  // too large
+    if (world == "race") continue;       // too large
+    if (world == "neighbors") continue;  // Its loads need quick commits.
     // An HTTP run holds only about three names at this distance.
     const uint64_t seeds = world == "http" ? 8 : 3;
     for (uint64_t seed = 1; seed <= seeds; ++seed) {

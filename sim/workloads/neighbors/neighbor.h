@@ -86,7 +86,7 @@ class Neighbor : public SimulatedClient {
         {.endpoints = context_->endpoints,
          .nonce = "neighbor-program-" + std::to_string(process_),
          .seed = raft::Mix(context_->seed, process_)});
-    options.client.session_ttl = context_->distance.Lease(raft::Millis(2'000));
+    options.client.session_ttl = raft::Millis(2'000);
     options.actors.lease = options.client.session_ttl;
     turns_.NewLife();
     context_->network->StartProcess(process_);
