@@ -68,7 +68,6 @@ bool ClientShares::IsToBlame(const Holding& newcomer) const {
 std::optional<uint64_t> ClientShares::ChooseVictim(uint64_t newcomer) {
   if (!IsTooMuch(total_)) return std::nullopt;
   if (!std::exchange(ranked_, true)) {
-    // The rankings do not depend on the order of this loop.
     for (const auto& [id, holding] : holdings_) Rank(id, holding, /*add=*/true);
   }
   const auto found = holdings_.find(newcomer);

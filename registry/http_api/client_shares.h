@@ -14,7 +14,7 @@
 #include <set>
 #include <utility>
 
-#include "absl/container/flat_hash_map.h"
+#include "absl/container/btree_map.h"
 
 namespace raregistry::registry {
 
@@ -65,7 +65,7 @@ class ClientShares {
 
   uint64_t limit_;
   uint64_t total_ = 0;
-  absl::flat_hash_map<uint64_t, Holding> holdings_;
+  absl::btree_map<uint64_t, Holding> holdings_;
   // The rankings exist only near the limit, so other nodes do not pay for them.
   bool ranked_ = false;
   std::map<uint64_t, Client> clients_;

@@ -8,6 +8,15 @@
 namespace raregistry::sim {
 namespace {
 
+// Whether an earlier attempt was interrupted, and the client's account has
+// since been deleted, or has lost the permission.
+bool IsDenial(std::string_view detail) {
+  return detail == registry::kWrongSecret ||
+         detail == registry::kNeedsAccount ||
+         detail == registry::kOtherSession || detail.starts_with("needs ") ||
+         detail.starts_with(registry::kWithoutSecret);
+}
+
 using registry::CallBody;
 using registry::CallResult;
 using registry::Command;
@@ -68,14 +77,7 @@ void Workload::Judge(uint32_t client, const Pending& pending,
     // The request itself was refused, not its operation: a disk is full, or its
     // node has not noticed yet that space is free again.
     const bool no_room = failure != nullptr && error == Error::kNoSpace;
-    // An earlier attempt was interrupted, and since then the client's account
-    // was deleted, or has lost the permission.
-    const bool denied = failure != nullptr &&
-                        (failure->detail == registry::kWrongSecret ||
-                         failure->detail == registry::kNeedsAccount ||
-                         failure->detail == registry::kOtherSession ||
-                         failure->detail.starts_with("needs ") ||
-                         failure->detail.starts_with(registry::kWithoutSecret));
+    const bool denied = failure != nullptr && IsDenial(failure->detail);
     if (error == Error::kUnavailable || no_room ||
         (error == Error::kOutcomeUnknown && !session_over && !denied)) {
       progress_failure_ = raft::Describe(result);
