@@ -105,6 +105,7 @@ void HostedActors::Add(Work work, Lease lease) {
   const bool is_stop = batch == nullptr;
   const bool is_delivery = !is_stop && batch->is_delivery();
   const uint64_t tag = is_stop ? 0 : batch->tag;
+  const bool is_nested = !is_stop && batch->nested;
   auto task = std::make_shared<Task>(shared_from_this(), std::move(work),
                                      std::move(lease));
   if (tasks_.size() >= prune_at_) {
@@ -113,7 +114,7 @@ void HostedActors::Add(Work work, Lease lease) {
   }
   tasks_.push_back(task);
   added_.push_back({[run = task.get()] { run->Run(); }, is_stop, is_delivery,
-                    std::move(task), tag});
+                    std::move(task), tag, is_nested});
 }
 
 void HostedActors::HandOver() {

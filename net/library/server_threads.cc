@@ -75,7 +75,7 @@ void ServerThreads::QueueAll(std::vector<NewJob> all) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (drained_) return;
   for (NewJob& one : all) {
-    const Job job = slots_.Add(one.is_urgent, one.tag);
+    const Job job = slots_.Add(one.is_urgent, one.tag, one.is_nested);
     if (one.is_stop) slots_.MarkStop(job);
     work_.emplace(job, std::move(one));
   }
@@ -147,6 +147,7 @@ void ServerThreads::Resume(Job job) {
   const std::lock_guard<std::mutex> lock(mutex_);
   --waiting_;
   slots_.Resume(job);
+  Dispatch();
 }
 
 LibraryWait::LibraryWait() {

@@ -31,6 +31,7 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
     // Lives as long as `work`, which would allocate if it captured this.
     std::shared_ptr<void> data = nullptr;
     uint64_t tag = 0;  // see ServerSlots::Add
+    bool is_nested = false;
   };
 
   // `threads` is used until Drain returns. A `bound` of 0 means no limit.

@@ -293,6 +293,7 @@ struct RunBatch {
   // A free thread takes the waiting batch of calls with the lowest tag (see
   // ThreadShares). Messages have the tag 0.
   uint64_t tag = 0;
+  bool nested = false;  // a handler may be waiting for one of its calls
   // Its requests are messages. It gets a thread before the waiting calls, but
   // only while fewer than HostActors::delivery_threads deliveries are running.
   bool is_delivery() const { return requests.front().message != nullptr; }

@@ -199,6 +199,7 @@ void Batches::BeginTurn(HostedActor actor, RunBatch* run) {
   if (object.nested) ++host.nested;
   host.highest_tag = std::max(host.highest_tag, object.claim.tag);
   run->tag = object.claim.tag;
+  run->nested = object.nested;
   run->time = actor.type->load.BatchTime(object.status.earned);
 }
 

@@ -9,6 +9,9 @@
 //   - When its call returns, a job continues at once, even above the bound:
 //       A holds a mutex and calls the library; B gets A's slot and blocks on
 //       that mutex; if A had to wait for a slot, neither would continue
+//   - While that keeps the active jobs above the bound, one nested job at a
+//     time begins anyway. Otherwise each nested call of a quick handler would
+//     wait until nearly all resumed handlers have ended.
 //   - One reserve slot takes only stops, so that blocked servers cannot keep
 //     another server from stopping and releasing its name.
 //   - A job ends after its current step if another one waits, so none starves.
@@ -40,14 +43,16 @@ class ServerSlots {
 
   void set_urgent_max(size_t jobs) { urgent_max_ = jobs; }
 
-  // The tag 0 means none. Urgent jobs and stops have no tag.
-  Job Add(bool urgent = false, uint64_t tag = 0) {
+  // The tag 0 means none. Urgent jobs and stops have no tag. A job with a tag
+  // is `nested` if another job may be waiting for it.
+  Job Add(bool urgent = false, uint64_t tag = 0, bool nested = false) {
     ++last_job_;
     if (urgent || tag == 0) {
       (urgent ? urgent_ : queued_).insert(last_job_);
     } else {
-      tagged_.emplace_back(tag, last_job_);
-      std::ranges::push_heap(tagged_, std::greater<>());
+      Heap& heap = nested ? nested_ : tagged_;
+      heap.emplace_back(tag, last_job_);
+      std::ranges::push_heap(heap, std::greater<>());
     }
     return last_job_;
   }
@@ -58,17 +63,22 @@ class ServerSlots {
 
   // A job that begins now. The host asks after every change, until none does.
   std::optional<Job> Next() {
+    if (active_ > bound_ && passing_ == 0 && !nested_.empty()) {
+      passing_ = Pop(&nested_);
+      begun_.emplace(passing_, Begun{});
+      ++active_;
+      return passing_;
+    }
     const bool reserve = active_ >= bound_;
     const bool urgent = !reserve && !urgent_.empty() &&
                         urgent_begun_ < urgent_max_ &&
                         (!ordinary_next_ || !HasOrdinary());
     const Jobs& from = reserve ? stops_ : urgent ? urgent_ : queued_;
     Job job = 0;
-    if (!reserve && !urgent && !tagged_.empty() &&
-        (queued_.empty() || tagged_.front().second < *queued_.begin())) {
-      job = tagged_.front().second;
-      std::ranges::pop_heap(tagged_, std::greater<>());
-      tagged_.pop_back();
+    Heap& heap = LowestHeap();
+    if (!reserve && !urgent && !heap.empty() &&
+        (queued_.empty() || heap.front().second < *queued_.begin())) {
+      job = Pop(&heap);
     } else if (from.empty() || (reserve && active_in_reserve_ > 0)) {
       return std::nullopt;
     } else {
@@ -93,6 +103,7 @@ class ServerSlots {
   }
   void Finish(Job job) {
     --CountOf(job);
+    if (job == passing_) passing_ = 0;
     if (!begun_.extract(job).mapped().urgent) return;
     --urgent_begun_;
     ordinary_next_ = HasOrdinary();
@@ -101,24 +112,41 @@ class ServerSlots {
   size_t bound() const { return bound_; }
   // The jobs that have not finished.
   size_t size() const {
-    return tagged_.size() + queued_.size() + urgent_.size() + begun_.size();
+    return tagged_.size() + nested_.size() + queued_.size() + urgent_.size() +
+           begun_.size();
   }
 
  private:
   using Jobs = absl::btree_set<Job>;
+  using Heap = std::vector<std::pair<uint64_t, Job>>;  // by tag
   struct Begun {
     bool in_reserve = false;
     bool urgent = false;
   };
 
-  bool HasOrdinary() const { return !tagged_.empty() || !queued_.empty(); }
+  static Job Pop(Heap* heap) {
+    std::ranges::pop_heap(*heap, std::greater<>());
+    const Job job = heap->back().second;
+    heap->pop_back();
+    return job;
+  }
+  Heap& LowestHeap() {
+    const bool nested = !nested_.empty() &&
+                        (tagged_.empty() || nested_.front() < tagged_.front());
+    return nested ? nested_ : tagged_;
+  }
+  bool HasOrdinary() const {
+    return !tagged_.empty() || !nested_.empty() || !queued_.empty();
+  }
   size_t& CountOf(Job job) {
     return begun_.at(job).in_reserve ? active_in_reserve_ : active_;
   }
 
   size_t bound_;
   Job last_job_ = 0;
-  std::vector<std::pair<uint64_t, Job>> tagged_;  // a heap
+  Heap tagged_;
+  Heap nested_;
+  Job passing_ = 0;  // the nested job that began above the bound
   Jobs queued_;
   Jobs stops_;   // of those queued
   Jobs urgent_;  // a separate queue

@@ -134,6 +134,28 @@ TEST(ServerSlotsTest, LowerTagsBeginFirstButNoOtherJobStarves) {
   }
 }
 
+TEST(ServerSlotsTest, OneNestedJobPassesJobsThatResumedAboveTheBound) {
+  ServerSlots slots(1);
+  const ServerSlots::Job resumed = slots.Add();
+  ASSERT_EQ(slots.Next(), resumed);
+  slots.Wait(resumed);
+  const ServerSlots::Job running = slots.Add();
+  ASSERT_EQ(slots.Next(), running);
+  const ServerSlots::Job outer = slots.Add(false, 1);
+  const ServerSlots::Job second = slots.Add(false, 3, /*nested=*/true);
+  const ServerSlots::Job first = slots.Add(false, 2, /*nested=*/true);
+  EXPECT_FALSE(slots.Next().has_value());
+  slots.Resume(resumed);
+  EXPECT_EQ(slots.Next(), first);
+  EXPECT_FALSE(slots.Next().has_value());
+  slots.Finish(first);
+  EXPECT_EQ(slots.Next(), second);
+  for (const ServerSlots::Job job : {second, resumed}) slots.Finish(job);
+  EXPECT_FALSE(slots.Next().has_value());
+  slots.Finish(running);
+  EXPECT_EQ(slots.Next(), outer);
+}
+
 TEST(ServerSlotsTest, UrgentJobsBeginFirstButKeepToTheirShare) {
   ServerSlots slots(3);
   slots.set_urgent_max(1);

@@ -159,7 +159,8 @@ class SharedHost : public Neighbor {
 
   void OnEffect(registry::ProgramEffect effect) override {
     if (auto* batch = std::get_if<registry::RunBatch>(&effect)) {
-      const Job job = slots_.Add(batch->is_delivery(), batch->tag);
+      const Job job =
+          slots_.Add(batch->is_delivery(), batch->tag, batch->nested);
       waiting_.emplace(job, std::move(*batch));
       turns_.Request();
     } else if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
