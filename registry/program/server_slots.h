@@ -11,7 +11,8 @@
 //       that mutex; if A had to wait for a slot, neither would continue
 //   - While that keeps the active jobs above the bound, one nested job at a
 //     time begins anyway. Otherwise each nested call of a quick handler would
-//     wait until nearly all resumed handlers have ended.
+//     wait until nearly all resumed handlers have ended. Only kPassesMax begin
+//     in a row, or handlers that call in a loop would keep all others waiting.
 //   - One reserve slot takes only stops, so that blocked servers cannot keep
 //     another server from stopping and releasing its name.
 //   - A job ends after its current step if another one waits, so none starves.
@@ -38,6 +39,7 @@ namespace raregistry::registry {
 class ServerSlots {
  public:
   using Job = uint64_t;  // from 1
+  static constexpr size_t kPassesMax = 32;
 
   explicit ServerSlots(size_t bound) : bound_(bound) {}
 
@@ -63,7 +65,9 @@ class ServerSlots {
 
   // A job that begins now. The host asks after every change, until none does.
   std::optional<Job> Next() {
-    if (active_ > bound_ && passing_ == 0 && !nested_.empty()) {
+    if (active_ > bound_ && passing_ == 0 && passes_ < kPassesMax &&
+        !nested_.empty()) {
+      ++passes_;
       passing_ = Pop(&nested_);
       begun_.emplace(passing_, Begun{});
       ++active_;
@@ -89,21 +93,24 @@ class ServerSlots {
     }
     begun_.emplace(job, Begun{reserve, urgent});
     if (urgent) ++urgent_begun_;
+    if (!reserve) passes_ = 0;
     ordinary_next_ = false;
     ++CountOf(job);
     return job;
   }
 
   // These are about a job that has begun. Wait and Resume come in pairs.
-  void Wait(Job job) { --CountOf(job); }
+  void Wait(Job job) {
+    --CountOf(job);
+    if (job == passing_) passing_ = 0;
+  }
   void Resume(Job job) { ++CountOf(job); }
   bool MustYield(Job job) const {
     return begun_.at(job).in_reserve || active_ > bound_ ||
            size() > begun_.size();
   }
   void Finish(Job job) {
-    --CountOf(job);
-    if (job == passing_) passing_ = 0;
+    Wait(job);
     if (!begun_.extract(job).mapped().urgent) return;
     --urgent_begun_;
     ordinary_next_ = HasOrdinary();
@@ -146,7 +153,9 @@ class ServerSlots {
   Job last_job_ = 0;
   Heap tagged_;
   Heap nested_;
-  Job passing_ = 0;  // the nested job that began above the bound
+  Job passing_ =
+      0;  // the nested job that began above the bound, until it waits
+  size_t passes_ = 0;  // since a job last began within the bound
   Jobs queued_;
   Jobs stops_;   // of those queued
   Jobs urgent_;  // a separate queue

@@ -156,6 +156,23 @@ TEST(ServerSlotsTest, OneNestedJobPassesJobsThatResumedAboveTheBound) {
   EXPECT_EQ(slots.Next(), outer);
 }
 
+TEST(ServerSlotsTest, NestedJobsPassOnlyALimitedNumberOfTimesInARow) {
+  ServerSlots slots(1);
+  const ServerSlots::Job resumed = slots.Add();
+  ASSERT_EQ(slots.Next(), resumed);
+  slots.Wait(resumed);
+  slots.Add();
+  ASSERT_TRUE(slots.Next().has_value());
+  slots.Resume(resumed);
+  for (size_t i = 0; i < ServerSlots::kPassesMax; ++i) {
+    const ServerSlots::Job nested = slots.Add(false, 1, /*nested=*/true);
+    ASSERT_EQ(slots.Next(), nested);
+    slots.Wait(nested);  // Its own nested call must be able to pass too.
+  }
+  slots.Add(false, 1, /*nested=*/true);
+  EXPECT_FALSE(slots.Next().has_value());
+}
+
 TEST(ServerSlotsTest, UrgentJobsBeginFirstButKeepToTheirShare) {
   ServerSlots slots(3);
   slots.set_urgent_max(1);
