@@ -11,8 +11,9 @@
 //       that mutex; if A had to wait for a slot, neither would continue
 //   - While that keeps the active jobs above the bound, one nested job at a
 //     time begins anyway. Otherwise each nested call of a quick handler would
-//     wait until nearly all resumed handlers have ended. Only kPassesMax begin
-//     in a row, or handlers that call in a loop would keep all others waiting.
+//     wait until nearly all resumed handlers have ended. Only a few for each
+//     begun job pass in a row, or handlers that call in a loop would keep all
+//     others waiting.
 //   - One reserve slot takes only stops, so that blocked servers cannot keep
 //     another server from stopping and releasing its name.
 //   - A job ends after its current step if another one waits, so none starves.
@@ -39,7 +40,7 @@ namespace raregistry::registry {
 class ServerSlots {
  public:
   using Job = uint64_t;  // from 1
-  static constexpr size_t kPassesMax = 32;
+  static constexpr size_t kPassesPerJob = 4;
 
   explicit ServerSlots(size_t bound) : bound_(bound) {}
 
@@ -65,8 +66,8 @@ class ServerSlots {
 
   // A job that begins now. The host asks after every change, until none does.
   std::optional<Job> Next() {
-    if (active_ > bound_ && passing_ == 0 && passes_ < kPassesMax &&
-        !nested_.empty()) {
+    if (active_ > bound_ && passing_ == 0 && !nested_.empty() &&
+        passes_ < kPassesPerJob * begun_.size()) {
       ++passes_;
       passing_ = Pop(&nested_);
       begun_.emplace(passing_, Begun{});

@@ -148,9 +148,10 @@ TEST(ServerSlotsTest, OneNestedJobPassesJobsThatResumedAboveTheBound) {
   slots.Resume(resumed);
   EXPECT_EQ(slots.Next(), first);
   EXPECT_FALSE(slots.Next().has_value());
-  slots.Finish(first);
+  slots.Wait(first);  // Its own nested call must be able to pass too.
   EXPECT_EQ(slots.Next(), second);
-  for (const ServerSlots::Job job : {second, resumed}) slots.Finish(job);
+  slots.Resume(first);
+  for (const ServerSlots::Job job : {first, second, resumed}) slots.Finish(job);
   EXPECT_FALSE(slots.Next().has_value());
   slots.Finish(running);
   EXPECT_EQ(slots.Next(), outer);
@@ -164,10 +165,10 @@ TEST(ServerSlotsTest, NestedJobsPassOnlyALimitedNumberOfTimesInARow) {
   slots.Add();
   ASSERT_TRUE(slots.Next().has_value());
   slots.Resume(resumed);
-  for (size_t i = 0; i < ServerSlots::kPassesMax; ++i) {
+  for (size_t i = 0; i < 2 * ServerSlots::kPassesPerJob; ++i) {
     const ServerSlots::Job nested = slots.Add(false, 1, /*nested=*/true);
     ASSERT_EQ(slots.Next(), nested);
-    slots.Wait(nested);  // Its own nested call must be able to pass too.
+    slots.Finish(nested);
   }
   slots.Add(false, 1, /*nested=*/true);
   EXPECT_FALSE(slots.Next().has_value());
