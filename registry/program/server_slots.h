@@ -67,8 +67,8 @@ class ServerSlots {
   // A job that begins now. The host asks after every change, until none does.
   std::optional<Job> Next() {
     if (active_ > bound_ && passing_ == 0 && !nested_.empty() &&
-        passes_ < kPassesPerJob * begun_.size()) {
-      ++passes_;
+        passes_left_ > 0) {
+      --passes_left_;
       passing_ = Pop(&nested_);
       begun_.emplace(passing_, Begun{});
       ++active_;
@@ -94,7 +94,7 @@ class ServerSlots {
     }
     begun_.emplace(job, Begun{reserve, urgent});
     if (urgent) ++urgent_begun_;
-    if (!reserve) passes_ = 0;
+    if (!reserve) passes_left_ = kPassesPerJob * begun_.size();
     ordinary_next_ = false;
     ++CountOf(job);
     return job;
@@ -156,7 +156,7 @@ class ServerSlots {
   Heap nested_;
   Job passing_ =
       0;  // the nested job that began above the bound, until it waits
-  size_t passes_ = 0;  // since a job last began within the bound
+  size_t passes_left_ = 0;  // until a job next begins within the bound
   Jobs queued_;
   Jobs stops_;   // of those queued
   Jobs urgent_;  // a separate queue

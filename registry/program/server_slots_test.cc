@@ -168,7 +168,8 @@ TEST(ServerSlotsTest, NestedJobsPassOnlyALimitedNumberOfTimesInARow) {
   for (size_t i = 0; i < 2 * ServerSlots::kPassesPerJob; ++i) {
     const ServerSlots::Job nested = slots.Add(false, 1, /*nested=*/true);
     ASSERT_EQ(slots.Next(), nested);
-    slots.Finish(nested);
+    slots.Wait(nested);
+    slots.Resume(nested);
   }
   slots.Add(false, 1, /*nested=*/true);
   EXPECT_FALSE(slots.Next().has_value());
