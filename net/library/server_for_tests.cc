@@ -119,8 +119,9 @@ void ServerForTests::AllowOnly(const std::string& grant) {
   impl_->options.admin_secret_sha256 = net::Sha256(secret);
   Start();
   registry::AllowAccount allow;
-  for (const absl::string_view one : absl::StrSplit(grant, ',')) {
-    allow.grants.push_back(*registry::ParseGrant(std::string(one)));
+  const std::vector<std::string> grants = absl::StrSplit(grant, ',');
+  for (const std::string& one : grants) {
+    allow.grants.push_back(*registry::ParseGrant(one));
   }
   const registry::ChangeAccount change{"anonymous", std::move(allow)};
   // Until the member leads, and has taken the secret from its configuration.

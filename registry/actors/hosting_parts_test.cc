@@ -354,7 +354,7 @@ TEST_F(HostingPartTest, DeliveriesTakeRunAndCommitAMessage) {
 TEST_F(HostingPartTest, OnlyTheHostSeesTheKeysInARefusal) {
   const auto explain = [&](Error error, const std::string& detail) {
     env_.now = env_.now + raft::Millis(60'000);
-    const std::string cause =
+    std::string cause =
         type_.condition.ExplainRefusal("r", Failure{error, detail}, &env_);
     const std::vector<ActorReport> reports = Take<ActorReport>();
     EXPECT_EQ(reports.size(), cause == detail ? 0U : 1U);

@@ -46,8 +46,9 @@ void ClientShares::Rank(uint64_t id, const Holding& holding, bool add) {
     ranking.erase({holding.size, id});
     client.size -= holding.size;
   }
-  if (!client.revocable.empty())
+  if (!client.revocable.empty()) {
     candidates_.emplace(client.size, holding.client);
+  }
   if (client.size == 0) clients_.erase(holding.client);
 }
 

@@ -43,8 +43,9 @@ class ClientSharesTest : public testing::Test {
   }
   uint64_t HeldBy(uint64_t client) const {
     uint64_t sum = 0;
-    for (const auto& [id, one] : held_)
+    for (const auto& [id, one] : held_) {
       sum += one.client == client ? one.size : 0;
+    }
     return sum;
   }
 
@@ -110,7 +111,8 @@ TEST_F(ClientSharesTest, RandomLoadsFitAndSpareAModestClient) {
     // Phases that empty the shares make them drop and rebuild their rankings.
     const bool drains = step / 1'000 % 3 == 2;
     if (held_.size() > 1 && draw(10) < (drains ? 9U : 3U)) {
-      Remove(std::next(held_.begin(), 1 + draw(held_.size() - 1))->first);
+      const auto index = static_cast<int64_t>(1 + draw(held_.size() - 1));
+      Remove(std::next(held_.begin(), index)->first);
     } else {
       const uint64_t client = draw(3);
       const uint64_t size = 1 + draw(draw(2) == 0 ? 100 : 3'000);

@@ -247,7 +247,7 @@ class KeysRead final : public Listing {
     revisions_.push_back(page.revision);
     for (const std::string& key : page.keys) {
       if (!key.starts_with(query().prefix)) continue;
-      Keep(sizeof(key) + key.size());
+      Keep(sizeof(std::string) + key.size());
       keys_.push_back(key);
     }
     if (!page.more || page.keys.empty()) {

@@ -105,7 +105,9 @@ HttpResponse ValueLines::TakeResponse() {
 
 size_t BytesOfPage(const ReadReply& page) {
   size_t bytes = page.sessions.size() * sizeof(SessionInfo);
-  for (const std::string& key : page.keys) bytes += sizeof(key) + key.size();
+  for (const std::string& key : page.keys) {
+    bytes += sizeof(std::string) + key.size();
+  }
   for (const Registration& one : page.registrations) {
     const auto* text = std::get_if<std::string>(&one.value);
     bytes += sizeof(one) + (text == nullptr ? 0 : text->size());

@@ -178,8 +178,9 @@ class NeighborsWorkload : public ProgramWorkload {
         calls.sent, (thread_us - std::min(thread_us, modest_us)) /
                         (1 + kMillisecond * spec_.Get("work_ms")));
     host_->violations->Judged("greedy_gets_the_rest");
-    if (100 * calls.succeeded_under_load >= kGreedyGetsPercent * possible)
+    if (100 * calls.succeeded_under_load >= kGreedyGetsPercent * possible) {
       return;
+    }
     Report("greedy_gets_the_rest",
            absl::StrCat("the host had time for ", possible,
                         " calls of the greedy program, but completed only ",
@@ -288,7 +289,8 @@ std::string WhyInvalidNeighbors(const Scenario& scenario,
   for (const char* name : {"threads", "processes", "keys", "modest_keys"}) {
     if (!spec.Has(name)) return absl::StrCat(name, " must be at least 1");
   }
-  if (spec.Get("modest_calls") * spec.Get("modest_work_us") > kSecond / 2) {
+  if (int64_t{spec.Get("modest_calls")} * spec.Get("modest_work_us") >
+      kSecond / 2) {
     return "the modest program would need more than half a thread";
   }
   if (spec.Get("timeout_ms") < 500 + 2 * spec.Get("work_ms")) {
