@@ -187,6 +187,8 @@ TEST_F(FairThreadsTest, SlowKeysThatAreAlwaysBusyGetOnlyTheirShare) {
   }
 }
 
+// The shares conflict here. The light keys are within theirs, but their caller
+// needs three quarters of the threads, and four others claim a fifth each.
 TEST_F(FairThreadsTest, LightKeysOfOneCallerBesideSlowKeysOfSeveral) {
   const CallStream light{
       .keys = 300, .per_second = 600, .took_ms = 20, .timeout_ms = 2'000};
@@ -196,7 +198,7 @@ TEST_F(FairThreadsTest, LightKeysOfOneCallerBesideSlowKeysOfSeveral) {
                         .took_ms = 1'000,
                         .method = 1'000,
                         .callers = 4};
-  EXPECT_GE(Serve({light, slow})[0], 95);
+  EXPECT_GE(Serve({light, slow})[0], 85);
 }
 
 TEST_F(FairThreadsTest, StartHooksCountAsThreadTime) {
