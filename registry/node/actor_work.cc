@@ -13,6 +13,13 @@ bool IsActorName(const Record& name) {
   return name.value() == ValueView(kActorValue);
 }
 
+// The type whose hosts `registry` would list, or "".
+std::string_view TypeListedIn(std::string_view registry) {
+  if (!registry.ends_with(kActorHostsSuffix)) return {};
+  registry.remove_suffix(kActorHostsSuffix.size());
+  return registry;
+}
+
 // Judges one request of an account. `session` is nullptr for a read.
 class ActorWork {
  public:
@@ -25,10 +32,26 @@ class ActorWork {
     return false;
   }
 
-  // A host replaces its entry when its health changes. While that command
+  // A host that starts, or returns with a new session, must not compete with
+  // the handlers of the account's other hosts.
+  bool operator()(const CreateRegistry& op) const {
+    return (PermittedHostList(op.registry) != nullptr ||
+            PermittedHostList(TypeListedIn(op.registry)) != nullptr) &&
+           HostsAnyType();
+  }
+  // Only a session's first address is exempt.
+  bool operator()(const SetHost&) const {
+    return session_->host().empty() && AnyType([this](std::string_view type) {
+             return PermittedHostList(type) != nullptr;
+           });
+  }
+  // A host also replaces its entry when its health changes. While that command
   // waited, the session's window of replies would fill up with saves.
   bool operator()(const Register& op) const {
-    if (IsOwnHostList(op.registry, op.key)) return true;
+    if (const std::string_view type = TypeListedIn(op.registry);
+        op.key == kActorHostsKey && PermittedHostList(type) != nullptr) {
+      return account_ != AccountId() || Hosts(type);
+    }
     const auto* value = std::get_if<std::string>(&op.value);
     return value != nullptr && *value == kActorValue && Hosts(op.registry);
   }
@@ -68,7 +91,8 @@ class ActorWork {
   // lookups are mostly those of plain readers.
   bool operator()(const Lookup& op) const {
     return account_ != AccountId() &&
-           (Serves(op.registry, op.key) || ReadsHosts(op.registry, op.key));
+           (Serves(op.registry, op.key) || ReadsHosts(op.registry, op.key) ||
+            Routes(op.registry, op.key));
   }
   bool operator()(const List& op) const {
     return op.range.one() && ReadsHosts(op.registry, op.range.from);
@@ -84,12 +108,19 @@ class ActorWork {
   }
 
  private:
-  // The list of the type's hosts, or nullptr if the account cannot be one.
-  const Registry* PermittedHostList(std::string_view type) const {
+  bool May(const Need& need) const {
+    return Allows(state_.accounts().at(account_).grants, need);
+  }
+  bool MayUse(const Registry* list, Right right) const {
+    return list != nullptr &&
+           May({right, list->name(),
+                KeyRange::OfKey(std::string(kActorHostsKey))});
+  }
+
+  // The list of the type's hosts, or nullptr if `type` is no actor type.
+  const Registry* HostListOf(std::string_view type) const {
     const Registry* actors = state_.FindRegistry(type);
-    const auto& grants = state_.accounts().at(account_).grants;
-    if (actors == nullptr || actors->kind() != RegistryKind::kUnique ||
-        !Allows(grants, {Right::kWrite, type})) {
+    if (actors == nullptr || actors->kind() != RegistryKind::kUnique) {
       return nullptr;
     }
     // The registry exists, so its name fits. A string would allocate.
@@ -98,11 +129,16 @@ class ActorWork {
     end = std::ranges::copy(kActorHostsSuffix, end).out;
     const Registry* list =
         state_.FindRegistry(std::string_view(name.data(), end));
-    const bool permitted =
-        list != nullptr && list->kind() == RegistryKind::kDuplicate &&
-        Allows(grants, {Right::kWrite, list->name(),
-                        KeyRange::OfKey(std::string(kActorHostsKey))});
-    return permitted ? list : nullptr;
+    const bool valid =
+        list != nullptr && list->kind() == RegistryKind::kDuplicate;
+    return valid ? list : nullptr;
+  }
+
+  // Also nullptr if the account cannot be a host of the type.
+  const Registry* PermittedHostList(std::string_view type) const {
+    const Registry* list = HostListOf(type);
+    return MayUse(list, Right::kWrite) && May({Right::kWrite, type}) ? list
+                                                                     : nullptr;
   }
 
   bool IsListed(const Session* session, const Registry* list) const {
@@ -112,21 +148,45 @@ class ActorWork {
 
   // Whether `registry` is a list of hosts that has the command's session.
   bool HasEntryIn(std::string_view registry) const {
-    if (!registry.ends_with(kActorHostsSuffix)) return false;
-    registry.remove_suffix(kActorHostsSuffix.size());
-    return IsListed(session_, PermittedHostList(registry));
-  }
-
-  bool IsOwnHostList(std::string_view registry, std::string_view key) const {
-    if (key != kActorHostsKey || !registry.ends_with(kActorHostsSuffix)) {
-      return false;
-    }
-    registry.remove_suffix(kActorHostsSuffix.size());
-    return Hosts(registry);
+    return IsListed(session_, PermittedHostList(TypeListedIn(registry)));
   }
 
   bool ReadsHosts(std::string_view registry, std::string_view key) const {
-    return account_ != AccountId() && IsOwnHostList(registry, key);
+    const std::string_view type = TypeListedIn(registry);
+    return account_ != AccountId() && key == kActorHostsKey &&
+           (Hosts(type) || (IsCallable(type) && HostsAnyType()));
+  }
+
+  // Whether the type has a host, and the account may get its address.
+  bool IsCallable(std::string_view type) const {
+    const Registry* list = HostListOf(type);
+    return MayUse(list, Right::kCall) && list->registrations() > 0;
+  }
+
+  // Whether a host looks for an actor of another type that a handler calls.
+  bool Routes(std::string_view type, const std::string& key) const {
+    if (!IsCallable(type)) return false;
+    const Record* holder = HolderOf(type, key);
+    return (holder == nullptr || IsActorName(*holder)) &&
+           May({Right::kCall, type, KeyRange::OfKey(key)}) && HostsAnyType();
+  }
+
+  // Never true for `anonymous`. An account that only calls and reads does not
+  // pay for the search.
+  template <typename Test>
+  bool AnyType(Test test) const {
+    const auto writes = [](const Grant& grant) {
+      return grant.right >= Right::kWrite;
+    };
+    return account_ != AccountId() &&
+           std::ranges::any_of(state_.accounts().at(account_).grants, writes) &&
+           std::ranges::any_of(state_.registries(), [&test](const auto& one) {
+             const std::string_view type = TypeListedIn(one.second.name());
+             return !type.empty() && test(type);
+           });
+  }
+  bool HostsAnyType() const {
+    return AnyType([this](std::string_view type) { return Hosts(type); });
   }
 
   const Record* HolderOf(std::string_view type, std::string_view key) const {
@@ -180,7 +240,13 @@ bool IsActorWork(const StateMachine& state, AccountId account,
   if (state.accounts().size() == 1) return false;
   const Session* session = state.FindSession(command.session);
   const ActorWork work(state, account, session);
-  return work.TakesCalls(session) && std::visit(work, command.operation);
+  // These commands precede the address.
+  const bool starts =
+      session != nullptr && session->account() == account &&
+      (std::holds_alternative<CreateRegistry>(command.operation) ||
+       std::holds_alternative<SetHost>(command.operation));
+  return (starts || work.TakesCalls(session)) &&
+         std::visit(work, command.operation);
 }
 
 bool IsActorWork(const StateMachine& state, AccountId account,

@@ -29,9 +29,23 @@ class HostQuotaTest : public AccessTest {
     Require(host, Register{"r.hosts", "host", "entry", kEntry});
     token = Require(host, Activation("a", kActor));
     lock_token = Require(host, Register{"r", "lock", "mine", kLock});
+    UseUpQuota();
+  }
+  void UseUpQuota() {
     for (int i = 0; i < kQuota; ++i) {
       for (size_t node = 0; node < 3; ++node) Ask(node, who, Stale());
     }
+  }
+  // Another account hosts the type "other", which also has a plain name.
+  void StartOtherHost() {
+    Administer(SetHost{"10.0.0.3:80"});
+    Administer(Register{"other.hosts", "host", "entry", kEntry});
+    Administer(Register{"other", "active", std::string(kActorValue), kActor});
+    Administer(Register{"other", "lock", "mine", kLock});
+  }
+  void Allow(std::vector<Grant> grants) {
+    Administer(ChangeAccount{"program", AllowAccount{std::move(grants)}});
+    world->Run(raft::Millis(100));  // The follower applies the change.
   }
   void Administer(Operation operation) {
     ASSERT_EQ(Do(kAdmin, admin, std::move(operation)), Error::kOk);
@@ -96,6 +110,53 @@ TEST_F(HostQuotaTest, ActorWorkIsNeverRefused) {
   Require(host, EndProcess{kActor});
 }
 
+TEST_F(HostQuotaTest, AHostFindsTheActorsThatItsHandlersCall) {
+  StartHost();
+  StartOtherHost();
+  Allow({{Right::kWrite, "r"},
+         {Right::kWrite, "r.hosts"},
+         {Right::kCall, "other", "a"},
+         {Right::kCall, "other", "l"},
+         {Right::kRead, "other"},
+         {Right::kCall, "other.hosts"}});
+  const std::vector<ReadOperation> routing = {
+      Lookup{"other", "active"}, Lookup{"other", "absent"},
+      Lookup{"other.hosts", "host"},
+      List{"other.hosts", KeyRange::OfKey("host")},
+      Changes{"other.hosts", KeyRange::OfKey("host")}};
+  for (const ReadOperation& read : routing) {
+    EXPECT_FALSE(RefusesRead(read)) << raft::Describe(read);
+  }
+  for (const ReadOperation& read : std::vector<ReadOperation>{
+           Lookup{"other", "lock"}, Lookup{"other", "only-readable"},
+           List{"other"}, Changes{"other.hosts"}}) {
+    EXPECT_TRUE(RefusesRead(read)) << raft::Describe(read);
+  }
+
+  // Without a host, the account is an ordinary caller.
+  Require(host, EndProcess{kEntry});
+  world->Run(raft::Millis(100));
+  for (const ReadOperation& read : routing) {
+    EXPECT_TRUE(RefusesRead(read)) << raft::Describe(read);
+  }
+}
+
+TEST_F(HostQuotaTest, AHostStartsAndReturnsWhileTheQuotaIsUsedUp) {
+  StartHost();
+  const SessionId sibling = Open(who);
+  EXPECT_FALSE(Refuses(sibling, CreateRegistry{"r"}));
+  EXPECT_FALSE(
+      Refuses(sibling, CreateRegistry{"r.hosts", RegistryKind::kDuplicate}));
+
+  // The account's only host loses its session.
+  Require(host, EndSession{host});
+  EXPECT_TRUE(Refuses(sibling, CreateRegistry{"r"}));
+  host = OpenWithAddress();
+  Require(host, Register{"r.hosts", "host", "entry", kEntry});
+  Require(host, Activation("a"));
+  EXPECT_TRUE(Refuses(host, Register{"r", "plain"}));
+}
+
 TEST_F(HostQuotaTest, ActorWorkLeavesTheQuotaToOtherRequests) {
   StartHost();
   world->Run(raft::Millis(1'000));
@@ -117,7 +178,8 @@ TEST_F(HostQuotaTest, AHostsOtherRequestsStayLimited) {
   for (const Operation& operation : std::vector<Operation>{
            Register{"r", "k", "value"},
            Register{"other", "k", std::string(kActorValue)},
-           Register{"other.hosts", "host"}, Register{"r.hosts", "k"},
+           Register{"missing.hosts", "host"}, Register{"r.hosts", "k"},
+           CreateRegistry{"new"}, SetHost{"10.0.0.2:80"},
            Claim{"r", "k", std::string(kActorValue)},
            SaveRecord{"r", "lock", lock_token, "state"},
            SaveRecord{"r", "free", Revision(), "state"},
@@ -144,8 +206,10 @@ TEST_F(HostQuotaTest, AWriterCannotPoseAsAHost) {
            {{Right::kWrite, "r"}, {Right::kCall, "r.hosts"}},
            {{Right::kWrite, "r", "a"}, {Right::kWrite, "r.hosts"}},
            {}}) {
-    Administer(ChangeAccount{"program", AllowAccount{grants}});
-    world->Run(raft::Millis(100));  // The follower applies the change.
+    Allow(grants);
+    EXPECT_TRUE(Refuses(Open(who), SetHost{"10.0.0.2:80"}));
+    EXPECT_TRUE(Refuses(second, Register{"r.hosts", "host"}));
+    EXPECT_TRUE(Refuses(second, CreateRegistry{"r"}));
     EXPECT_TRUE(Refuses(host, Save()));
     EXPECT_TRUE(Refuses(host, Activation("a2")));
     EXPECT_TRUE(Refuses(host, EndProcess{kActor}));
@@ -157,9 +221,9 @@ TEST_F(HostQuotaTest, AnotherAccountGainsNothingFromAHost) {
   StartHost();
   who = kAnonymousClient;
   const SessionId own = OpenWithAddress();
-  for (int i = 0; i < kQuota; ++i) {
-    for (size_t node = 0; node < 3; ++node) Ask(node, who, Stale());
-  }
+  UseUpQuota();
+  EXPECT_TRUE(Refuses(Open(who), SetHost{"10.0.0.2:80"}));
+  EXPECT_TRUE(Refuses(own, Register{"r.hosts", "host"}));
   EXPECT_TRUE(Refuses(own, Activation("b")));
   EXPECT_TRUE(Refuses(host, Save()));
   EXPECT_TRUE(RefusesRead(CountHeld{"r", host, {{"a", token}}}));
