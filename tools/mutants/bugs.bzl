@@ -584,7 +584,8 @@ BUGS = [
     # A modest program beside a greedy one.
     _bug("neighbors/host_pays_for_callers", "//registry/node:actor_work.cc",
          "neighbor_keeps_calls"),
-    _bug("neighbors/turns_in_arrival_order", "//registry/actors:thread_shares.cc",
+    _bug("neighbors/turns_in_arrival_order",
+         {"": "//registry/actors:batches.cc", "-queues": "//registry/actors:call_queues.cc"},
          "neighbor_keeps_calls"),
 
     # The threads of the client library.
