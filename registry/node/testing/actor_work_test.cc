@@ -201,13 +201,14 @@ TEST_F(HostQuotaTest, AHostsOtherRequestsStayLimited) {
 
 TEST_F(HostQuotaTest, AWriterCannotPoseAsAHost) {
   StartHost();
-  EXPECT_TRUE(Refuses(Open(who), Activation("without-address")));
+  const SessionId fresh = Open(who);
+  EXPECT_TRUE(Refuses(fresh, Activation("without-address")));
   for (const std::vector<Grant>& grants : std::vector<std::vector<Grant>>{
            {{Right::kWrite, "r"}, {Right::kCall, "r.hosts"}},
            {{Right::kWrite, "r", "a"}, {Right::kWrite, "r.hosts"}},
            {}}) {
     Allow(grants);
-    EXPECT_TRUE(Refuses(Open(who), SetHost{"10.0.0.2:80"}));
+    EXPECT_TRUE(Refuses(fresh, SetHost{"10.0.0.2:80"}));
     EXPECT_TRUE(Refuses(second, Register{"r.hosts", "host"}));
     EXPECT_TRUE(Refuses(second, CreateRegistry{"r"}));
     EXPECT_TRUE(Refuses(host, Save()));
