@@ -104,6 +104,9 @@ Scenario DrawNeighbors(const SeedOptions& options) {
     scenario.config.bounds.node.requests_per_second = quota;
   }
   spec.Set("modest_timeout_ms", draw(500, 1'500) + 6 * spec.Get("work_ms"));
+  spec.Set("transfers", options.seed / 10 % 2 == 1 &&
+                            scenario.config.nodes > 1 &&
+                            options.profile != Profile::kHealthy);
   return scenario;
 }
 

@@ -32,6 +32,7 @@ constexpr char kGreedyAccount[] = "greedy";
 constexpr uint64_t kModestKeepsPercent = 95;
 constexpr uint64_t kGreedyGetsPercent = 70;
 constexpr int64_t kSetUpUs = 5 * kSecond;  // A shorter run may judge nothing.
+constexpr uint64_t kTransferAfterUs = 2 * kSecond;  // of load
 constexpr uint32_t kModestRequests = 5;  // writes per second, and as many reads
 
 uint32_t HostsOfNeighbors(const WorkloadSpec& spec) {
@@ -109,6 +110,9 @@ class NeighborsWorkload : public ProgramWorkload {
     }
     if (spec_.Has("closed") && host_->state().accounts().anonymous_may_all()) {
       return "anonymous still has all permissions";
+    }
+    if (spec_.Has("transfers") && !transferred_) {
+      return "the leader has never handed over";
     }
     return revokes_ ? "the greedy account still has its permissions" : nullptr;
   }
@@ -190,10 +194,12 @@ class NeighborsWorkload : public ProgramWorkload {
   }
 
   // A node counts each second by itself, and the first and last may be partial.
+  // A new leader begins a second of its own.
   void JudgeQuota(const NeighborTraffic& greedy, uint64_t nodes) {
     const raft::Duration timeout = raft::Millis(spec_.Get("timeout_ms"));
     const uint64_t seconds =
-        2 + (greedy_.front()->elapsed_us() + timeout.value()) / kSecond;
+        2 + spec_.Get("transfers") +
+        (greedy_.front()->elapsed_us() + timeout.value()) / kSecond;
     const uint64_t most = quota() * seconds * nodes;
     if (quota() == 0 || greedy.sent <= most || spec_.Has("revoked")) return;
     host_->violations->Judged("quota_binds");
@@ -231,6 +237,14 @@ class NeighborsWorkload : public ProgramWorkload {
                            [this](const registry::CallResult& result) {
                              revokes_ = registry::ErrorOf(result) !=
                                         registry::Error::kOk;
+                           });
+    } else if (spec_.Has("transfers") && !transferred_ &&
+               greedy_.front()->elapsed_us() >= kTransferAfterUs) {
+      const uint32_t next = (*leader + 1) % host_->cluster->size();
+      administrator_->Call(registry::TransferRequest{host_->cluster->id(next)},
+                           [this](const registry::CallResult& result) {
+                             transferred_ = registry::ErrorOf(result) ==
+                                            registry::Error::kOk;
                            });
     }
   }
@@ -274,6 +288,7 @@ class NeighborsWorkload : public ProgramWorkload {
   const Process first_;
   bool revokes_;  // the greedy account has yet to lose its permissions
   bool has_accounts_ = false;
+  bool transferred_ = false;
   std::string secret_;  // of the administrator
   RequestProgram* administrator_ = nullptr;
   std::vector<const LoadingNeighbor*> greedy_;
@@ -285,6 +300,9 @@ std::string WhyInvalidNeighbors(const Scenario& scenario,
   if (!scenario.config.accounts) return "it needs `config accounts=yes`";
   if (scenario.config.distance.round_trip_us > 0) {
     return "its loads need quick commits, so it allows no distance";
+  }
+  if (spec.Has("transfers") && scenario.config.nodes == 1) {
+    return "transfers needs a second node";
   }
   for (const char* name : {"threads", "processes", "keys", "modest_keys"}) {
     if (!spec.Has(name)) return absl::StrCat(name, " must be at least 1");
@@ -325,6 +343,7 @@ const bool kNeighborsWorkload = RegisterWorkload(
                 {"handlers_read"},  // those of greedy keys spend the host's
                                     // quota
                 {"drains"},         // a second host drains during the run
+                {"transfers"},      // the leader hands over under load
                 {"closed"},         // `anonymous` loses most permissions
                                     // The greedy program:
                 {"processes", 1, 100},

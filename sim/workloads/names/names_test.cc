@@ -297,7 +297,7 @@ TEST(NameWorldTest, AGreedyProgramHurtsOnlyItself) {
                                "greedy_calls_failed", "greedy_calls_succeeded",
                                "shared_nested_calls", "shared_hosts_drained",
                                "over_quota",          "greedy_denied"};
-  for (const uint64_t seed : {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12}) {
+  for (const uint64_t seed : {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 16}) {
     Sums sums;
     RunWell(DrawWorld("neighbors", {.seed = seed}), &sums);
     // A modest program with slow calls makes only 14 of them in seed 1.
@@ -309,6 +309,7 @@ TEST(NameWorldTest, AGreedyProgramHurtsOnlyItself) {
     const char* const sign =
         seed == 2 ? "shared_nested_calls" : signs[seed % std::size(signs)];
     EXPECT_GT(sums[sign], 0U) << sign << " of seed " << seed;
+    EXPECT_EQ(sums["transfers_begun"] > 0, seed >= 10) << "seed " << seed;
   }
 }
 
