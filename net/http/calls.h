@@ -52,10 +52,10 @@ class HttpCalls {
   void Authorize(const HttpCall& call, Verdict then);
 
   // The node now belongs to another cluster, with other session IDs.
-  void ForgetCluster() { ForgetSessions(); }
+  void ForgetCluster() { sessions_ = {}; }
   // The cache of sessions only saves checks.
   size_t cached_sessions() const { return sessions_.size(); }
-  void ForgetSessions() { sessions_ = {}; }
+  void TrimSessions(size_t count) { sessions_.Trim(count); }
 
   // The node is stopping. The calls that have begun continue.
   void RefuseNewCalls() { stopping_ = true; }

@@ -6,11 +6,14 @@
 #include "net/http/eviction.h"
 #include "net/tls/secrets.h"
 #include "raft/wire/secret.h"
+#include "registry/http_api/client_memory.h"
 #include "registry/protocol/life.h"
 
 namespace raregistry::net {
 namespace {
 
+// An AsyncClient or a Caller, without its connections.
+constexpr uint64_t kClusterClientBytes = 8 << 10;
 constexpr raft::Duration kEvictEvery = raft::Millis(1'000);
 // The leader recognizes a relay session by this life, and opens it even if the
 // account is at its quota (registry/node/quotas.cc).
@@ -139,6 +142,20 @@ void HttpClients::SetTls(std::shared_ptr<Gate> gate,
   }
 }
 
+uint64_t HttpClients::LimitMemory(uint64_t wanted) {
+  const uint64_t link = registry::kIdleConnectionBytes +
+                        (gate_ == nullptr ? 0 : registry::kOpenTlsBytes);
+  uint64_t bytes = 0;
+  for (const auto& [secret, entry] : entries_) {
+    bytes += kClusterClientBytes;
+    for (const bool used : entry.link_used) bytes += used ? link : 0;
+    // A Caller is connected to a member and to a host.
+    if (entry.caller != nullptr) bytes += kClusterClientBytes + 2 * link;
+  }
+  short_of_memory_ = bytes > wanted;
+  return bytes;
+}
+
 bool HttpClients::IsVerified(const std::string& sha256) const {
   const SecretStatus status = secrets_->StatusOf(sha256);
   return status == SecretStatus::kNone || status == SecretStatus::kAccount;
@@ -158,7 +175,9 @@ bool HttpClients::Evict(bool adds_unverified) {
                     .busy = busy,
                     .last_used = entry.last_used});
   }
-  const Eviction plan = PlanEviction(uses, adds_unverified, now);
+  const Eviction plan =
+      PlanEviction(uses, adds_unverified, now,
+                   short_of_memory_ ? kClientIdleMin : kClientIdleMax);
   for (const size_t index : plan.close) {
     pacer_.OnClientClosed(entries[index]->second.number);
     entries_.erase(entries[index]);

@@ -60,6 +60,10 @@ class HttpClients {
   // `gate` is for members. The certificates in `directory` are for servers.
   void SetTls(std::shared_ptr<Gate> gate, const std::string& directory);
 
+  // Returns an estimate of the clients' memory without their calls. Above
+  // `wanted`, idle clients are closed sooner.
+  uint64_t LimitMemory(uint64_t wanted);
+
   // Opens and closes clients. Call it between event-loop iterations.
   void Sweep();
   // The latest time for the next Sweep.
@@ -124,6 +128,7 @@ class HttpClients {
       subscriptions_;
   Caller::Each each_;
   raft::Time evict_at_;
+  bool short_of_memory_ = false;
   bool cluster_changed_ = false;
   std::vector<Entry> closing_;  // until their calls have failed
 };

@@ -27,12 +27,16 @@ constexpr raft::Duration kUnreadPause = raft::Millis(20);
 // begin one.
 constexpr size_t kLongBodiesMax = 128;
 constexpr char kTooManyLongBodies[] = "too many long messages are under way";
-// So much input may be a renewal, and so much output is not worth tracking.
-constexpr size_t kSmallInputBytes = 8 << 10;
+// So much output is not worth tracking.
 constexpr size_t kSmallOutputBytes = 4 << 10;
 constexpr raft::Duration kRefreshOutputsEvery = raft::Millis(1);
 
 }  // namespace
+
+uint64_t PayerOf(std::string_view account, std::string_view address) {
+  const std::hash<std::string_view> hash;
+  return account.empty() ? hash(address) : ~hash(account);
+}
 
 HttpConnections::HttpConnections(TcpTransport* transport, Handler* handler,
                                  std::string node, const FrontIds* ids,
@@ -118,6 +122,7 @@ void HttpConnections::OnAccepted(ConnectionId id) {
   connection.who = transport_->WhoIs(id);
   connection.claim.client = PayerOf("", connection.who.host);
   SetDeadline(&connection, Now() + kHeaderTimeout);
+  Charge(&connection);
   places_.Take(id, connection.who.host);
   places_.Idle(id, Now());
   if (!places_.full()) return;
@@ -192,7 +197,7 @@ void HttpConnections::AwaitRestOfRequest(Connection* connection,
     SetDeadline(connection, Now() + kBodyTimeout);
   }
   if (!reader.in_request()) return;
-  if (reader.in_body() && reader.input_bytes() > kSmallInputBytes &&
+  if (reader.in_body() && reader.input_bytes() > registry::kSmallInputBytes &&
       !std::exchange(connection->claimed_early, true)) {
     connection->claim = handler_->ClaimOf(
         reader.header(), reader.expected_body_bytes(), connection->who);
@@ -299,7 +304,6 @@ void HttpConnections::BeginStream(const registry::BeginStream& stream) {
   }
   Send(connection, std::move(bytes));
   if (connection->reader.in_request()) connection->reader = RequestReader();
-  if (holds) connection->claim.kind = MemoryClaim::Kind::kExempt;
   Charge(connection);
 }
 
@@ -338,32 +342,32 @@ void HttpConnections::RefreshOutputs() {
   refresh_outputs_at_ = Now() + kRefreshOutputsEvery;
 }
 
-// What is never refused is not charged either, or many holders of names would
-// lock out everybody else. Only the limit on connections bounds that memory.
+registry::ConnectionUse HttpConnections::UseOf(
+    const Connection& connection) const {
+  using Phase = registry::ConnectionUse::Phase;
+  const State state = connection.state;
+  Phase phase = Phase::kServing;
+  if (state == State::kReading || state == State::kClosing)
+    phase = Phase::kIdle;
+  if (state == State::kHolding) phase = Phase::kHolding;
+  return {.claim = connection.claim,
+          .phase = phase,
+          .encrypted = connection.who.encrypted,
+          .claimed_early = connection.claimed_early,
+          .may_have_effect = connection.may_have_effect,
+          .input_bytes = connection.reader.input_bytes(),
+          .request_bytes = connection.request_bytes,
+          .result_bytes = connection.result_bytes,
+          .output_bytes = connection.output_bytes};
+}
+
 void HttpConnections::Charge(Connection* connection) {
   NoteSentOutput(connection);
-  const MemoryClaim& claim = connection->claim;
-  const bool exempt = claim.kind == MemoryClaim::Kind::kExempt;
-  size_t input = connection->reader.input_bytes();
-  if (input <= kSmallInputBytes || (exempt && connection->claimed_early)) {
-    input = 0;
+  const uint64_t id = connection->id.value();
+  const bool revocable = memory_.Set(id, UseOf(*connection));
+  if (connection->long_body) {
+    long_bodies_.Set(id, {connection->claim.client, 1, revocable});
   }
-  registry::ClientShares::Holding holding{
-      .client = claim.client,
-      .size = claim.copies() * input,
-      .revocable = !connection->may_have_effect || input > 0 ||
-                   connection->output_bytes > 0};
-  if (!exempt) {
-    holding.size += connection->request_bytes + connection->result_bytes +
-                    connection->output_bytes;
-  } else if (connection->output_bytes > kUnreadMax) {  // an earlier response
-    holding.size += connection->output_bytes;
-    holding.revocable = input > 0 || !unfinished_.contains(connection->request);
-  }
-  memory_.Set(connection->id.value(), holding);
-  if (!connection->long_body) return;
-  holding.size = 1;
-  long_bodies_.Set(connection->id.value(), holding);
 }
 
 bool HttpConnections::Admit(RequestId id, const MemoryClaim& claim,
@@ -371,14 +375,30 @@ bool HttpConnections::Admit(RequestId id, const MemoryClaim& claim,
   Connection* connection = Find(id);
   if (connection == nullptr) return false;
   connection->claim = claim;
-  if (claim.kind != MemoryClaim::Kind::kExempt) {
-    connection->request_bytes =
-        kOpenRequestBytes + (connection->who.encrypted ? kOpenTlsBytes : 0) +
-        claim.copies() * (request.target.size() + request.body.size());
-  }
+  connection->request_bytes = request.target.size() + request.body.size();
   Charge(connection);
   Shed(connection->id);
   return unfinished_.contains(id);
+}
+
+bool HttpConnections::AdmitWait(RequestId id) {
+  Connection* connection = Find(id);
+  if (connection == nullptr ||
+      connection->claim.kind != MemoryClaim::Kind::kExempt) {
+    return true;
+  }
+  registry::ConnectionUse waiting = UseOf(*connection);
+  waiting.claim.kind = MemoryClaim::Kind::kOther;
+  waiting.may_have_effect = false;
+  memory_.Set(connection->id.value(), waiting);
+  const bool admitted = ChooseVictim(connection->id) != connection->id.value();
+  if (admitted) {
+    connection->claim = waiting.claim;
+  } else {
+    ++refusals_;
+  }
+  Charge(connection);
+  return admitted;
 }
 
 void HttpConnections::ChargeResults(RequestId id, size_t bytes) {
@@ -388,18 +408,20 @@ void HttpConnections::ChargeResults(RequestId id, size_t bytes) {
   Charge(connection);
 }
 
-void HttpConnections::BeginCall(RequestId id) {
+void HttpConnections::BeginCall(RequestId id, bool may_have_effect) {
   Connection* connection = Find(id);
   if (connection == nullptr) return;
   connection->in_call = true;
-  if (!std::exchange(connection->may_have_effect, true)) Charge(connection);
+  if (may_have_effect && !std::exchange(connection->may_have_effect, true)) {
+    Charge(connection);
+  }
 }
 
 void HttpConnections::EndCall(RequestId id) {
   if (Connection* connection = Find(id)) {
     connection->in_call = false;
-  } else if (const auto orphan = orphans_.extract(id)) {
-    memory_.Remove(orphan.mapped().value());
+  } else {
+    memory_.EndOrphan(id.value());
   }
 }
 
@@ -431,6 +453,11 @@ void HttpConnections::Shed(ConnectionId newcomer) {
   }
   while (const auto victim = ChooseVictim(newcomer)) {
     Revoke(Find(ConnectionId(*victim)), registry::kClientHoldsTooMuch);
+  }
+  if (memory_.ChooseIdle().has_value()) transport_->Flush();
+  while (const auto idle = memory_.ChooseIdle()) {
+    ++refusals_;
+    Abort(Find(ConnectionId(*idle)));
   }
   shedding_ = false;
 }
@@ -508,6 +535,9 @@ void HttpConnections::FinishRequest(Connection* connection) {
   if (std::exchange(connection->long_body, false)) {
     long_bodies_.Remove(connection->id.value());
   }
+  if (connection->in_call) {
+    memory_.AddOrphan(connection->request.value(), UseOf(*connection));
+  }
   connection->may_have_effect = connection->in_call = false;
   connection->request_bytes = connection->result_bytes = 0;
   places_.Idle(connection->id, Now());
@@ -539,12 +569,9 @@ void HttpConnections::Remove(Connection* connection) {
   long_bodies_.Remove(id.value());
   with_output_.erase(id);
   if (connection->in_call) {
-    orphans_.emplace(connection->request, id);
-    memory_.Set(id.value(),
-                {connection->claim.client, connection->request_bytes});
-  } else {
-    memory_.Remove(id.value());
+    memory_.AddOrphan(connection->request.value(), UseOf(*connection));
   }
+  memory_.Remove(id.value());
   places_.Leave(id);
   connections_.erase(id);
 }

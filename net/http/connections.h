@@ -19,19 +19,25 @@
 #include "net/http/cluster_ids.h"
 #include "net/http/connection_slots.h"
 #include "net/http/encode.h"
-#include "net/http/memory_claim.h"
 #include "net/http/request.h"
 #include "net/runtime/tcp_transport.h"
 #include "raft/base/types.h"
+#include "registry/http_api/client_memory.h"
 #include "registry/http_api/client_shares.h"
 #include "registry/http_api/dispatcher.h"
+#include "registry/http_api/memory_claim.h"
 #include "registry/http_api/response.h"
 
 namespace raregistry::net {
 
+// The client that pays for a request's memory. `account` is empty if the client
+// has not proved that it has one.
+uint64_t PayerOf(std::string_view account, std::string_view address);
+
 class HttpConnections {
  public:
   using RequestId = registry::HttpRequestId;
+  using MemoryClaim = registry::MemoryClaim;
 
   // Receives the requests. It is never called from inside a method that writes
   // a response.
@@ -78,15 +84,19 @@ class HttpConnections {
   // The memory that all clients share. These methods ignore a request that is
   // finished or lost. Only Admit and Shed call the handler.
   void SetMemoryLimit(uint64_t bytes) { memory_.SetLimit(bytes); }
+  uint64_t CacheLimit(uint64_t all) const { return memory_.CacheLimit(all); }
   // Charges a request to its client. Returns false if it was refused. Until
   // then, a request is exempt.
   bool Admit(RequestId id, const MemoryClaim& claim,
              const registry::HttpRequest& request);
+  // The request is about to wait, so it is no renewal. Returns false if there
+  // is no room for it. The caller must then finish it.
+  bool AdmitWait(RequestId id);
   // What the handler keeps of the request's results.
   void ChargeResults(RequestId id, size_t bytes);
-  // From now on the request may have an effect, so a 503 would be wrong. It
-  // stays charged until EndCall, even if its connection closes.
-  void BeginCall(RequestId id);
+  // The request stays charged until EndCall, even if it ends earlier. Once it
+  // may have an effect, a 503 would be wrong.
+  void BeginCall(RequestId id, bool may_have_effect);
   void EndCall(RequestId id);
   // Ends requests until no client holds too much. Call it after each response,
   // because one turn can produce any number of them.
@@ -136,7 +146,7 @@ class HttpConnections {
     // Of the current request or, between requests, of the previous one.
     MemoryClaim claim;
     bool claimed_early = false;  // `claim` is of the unfinished request
-    size_t request_bytes = 0;    // once it has been admitted
+    size_t request_bytes = 0;    // its target and body
     size_t result_bytes = 0;
     // The most unsent bytes since there were none, because a buffer is freed
     // only as a whole. It may be outdated, and omits small responses.
@@ -159,6 +169,7 @@ class HttpConnections {
   void Send(Connection* connection, std::string bytes);
   void NoteSentOutput(Connection* connection);
   void RefreshOutputs();
+  registry::ConnectionUse UseOf(const Connection& connection) const;
   void Charge(Connection* connection);
   std::optional<uint64_t> ChooseVictim(registry::ConnectionId newcomer);
   void Shed(registry::ConnectionId newcomer);
@@ -182,10 +193,8 @@ class HttpConnections {
   std::map<RequestId, registry::ConnectionId> unfinished_;
   std::set<std::pair<raft::Time, registry::ConnectionId>> deadlines_;
   // The holdings of both have the IDs of their connections.
-  registry::ClientShares memory_{UINT64_MAX};
+  registry::ClientMemory memory_{UINT64_MAX};
   registry::ClientShares long_bodies_;
-  // The calls that have outlived their connections.
-  std::map<RequestId, registry::ConnectionId> orphans_;
   std::set<registry::ConnectionId> with_output_;  // see `output_bytes`
   raft::Time refresh_outputs_at_;
   bool shedding_ = false;

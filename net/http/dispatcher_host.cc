@@ -95,9 +95,18 @@ void DispatcherHost::Perform(registry::StartClusterCall& effect) {
   const bool in_session =
       std::holds_alternative<registry::Operation>(effect.body);
   connections_->ChargeResults(effect.request, effect.kept_bytes);
-  if (!std::holds_alternative<registry::ReadRequest>(effect.body)) {
-    connections_->BeginCall(effect.request);
+  if (registry::WaitsForChange(effect.body) &&
+      !connections_->AdmitWait(effect.request)) {
+    // The exchange knows what the request has changed so far.
+    return dispatcher_.OnCallResult(
+        effect.call,
+        registry::Failure{registry::Error::kUnavailable,
+                          std::string(registry::kClientHoldsTooMuch)},
+        Now());
   }
+  connections_->BeginCall(
+      effect.request,
+      !std::holds_alternative<registry::ReadRequest>(effect.body));
   clients_->Start(
       effect.secret, in_session, std::move(effect.body),
       [this, call = effect.call,

@@ -34,7 +34,7 @@ class DispatcherHost : private registry::RequestEntropy {
   void SetClusterVersion(raft::Version version);
   void ForgetCluster() { dispatcher_.ForgetCluster(); }
   size_t cached_sessions() const { return dispatcher_.cached_sessions(); }
-  void ForgetSessions() { dispatcher_.ForgetSessions(); }
+  void TrimSessions(size_t count) { dispatcher_.TrimSessions(count); }
   void OnRequest(registry::HttpRequestId id,
                  const registry::HttpRequest& request,
                  const registry::HttpTarget& target);

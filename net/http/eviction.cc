@@ -5,13 +5,14 @@
 namespace raregistry::net {
 
 Eviction PlanEviction(const std::vector<ClientUse>& clients,
-                      bool adds_unverified, raft::Time now) {
+                      bool adds_unverified, raft::Time now,
+                      raft::Duration idle_max) {
   Eviction plan;
   size_t unverified = adds_unverified ? 1 : 0;
   std::vector<size_t> candidates;
   for (size_t i = 0; i < clients.size(); ++i) {
     const ClientUse& client = clients[i];
-    if (!client.busy && now - client.last_used >= kClientIdleMax) {
+    if (!client.busy && now - client.last_used >= idle_max) {
       plan.close.push_back(i);
     } else if (!client.verified) {
       ++unverified;

@@ -14,6 +14,9 @@ namespace raregistry::net {
 // clients need no limit, because an account has at most two secrets.
 inline constexpr size_t kUnverifiedClientsMax = 64;
 inline constexpr raft::Duration kClientIdleMax = raft::Millis(300'000);
+// While memory is short. A client that renews a usual lease is not idle so
+// long.
+inline constexpr raft::Duration kClientIdleMin = raft::Millis(30'000);
 
 struct ClientUse {
   bool verified = false;  // it has the secret of an account, or none
@@ -26,11 +29,12 @@ struct Eviction {
   bool has_room = true;       // for the new client, after those are closed
 };
 
-// A busy client is never closed, and a verified one only after kClientIdleMax.
+// A busy client is never closed, and a verified one only after `idle_max`.
 // There is always room for a verified client. `adds_unverified`: the client
 // that is about to be opened is not verified.
 Eviction PlanEviction(const std::vector<ClientUse>& clients,
-                      bool adds_unverified, raft::Time now);
+                      bool adds_unverified, raft::Time now,
+                      raft::Duration idle_max = kClientIdleMax);
 
 }  // namespace raregistry::net
 

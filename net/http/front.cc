@@ -23,7 +23,6 @@
 #include "net/http/header_checks.h"
 #include "net/http/local_routes.h"
 #include "net/http/member_survey.h"
-#include "net/http/memory_claim.h"
 #include "net/http/subscriptions.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
@@ -36,6 +35,7 @@ using registry::HttpRequest;
 using registry::HttpRequestId;
 using registry::HttpResponse;
 using registry::HttpTarget;
+using registry::MemoryClaim;
 
 // Connections beyond the limit, for health checks: a node that refuses one is
 // restarted.
@@ -45,6 +45,9 @@ constexpr raft::Duration kConfirmClusterTimeout = raft::Millis(1'000);
 // However large the machine is, requests and responses get no more than this.
 constexpr uint64_t kMessageMemoryMax = 1 << 30;
 constexpr uint64_t kCachedSessionBytes = 256;
+constexpr uint64_t kOpenConnectionBytes = registry::kIdleConnectionBytes +
+                                          registry::kOpenTlsBytes +
+                                          registry::kOpenRequestBytes;
 
 TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
   return {.accepted_clients_max = options.connections_max + kPlacesForHealth,
@@ -228,20 +231,24 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     std::exchange(calls_finished_, nullptr)();
   }
 
-  // The caches of sessions get up to a quarter of the memory.
+  // The cluster clients and the caches of sessions come out of the same memory.
   void LimitMemory() {
-    const uint64_t all = std::min<uint64_t>(
+    uint64_t all = std::min<uint64_t>(
         options_.memory_bytes,
-        kMessageMemoryMax +
-            options_.connections_max * (kOpenRequestBytes + kOpenTlsBytes));
-    uint64_t cached = kCachedSessionBytes * (dispatcher_.cached_sessions() +
-                                             calls_.cached_sessions());
-    if (cached > all / 4) {
-      dispatcher_.ForgetSessions();
-      calls_.ForgetSessions();
-      cached = 0;
+        kMessageMemoryMax + options_.connections_max * kOpenConnectionBytes);
+    // Accounts that are in use must not leave their own requests without room.
+    all -= std::min(clients_.LimitMemory(all / 8), all / 2);
+    const size_t of_names = dispatcher_.cached_sessions();
+    const size_t of_calls = calls_.cached_sessions();
+    size_t cached = of_names + of_calls;
+    const size_t allowed = connections_.CacheLimit(all) / kCachedSessionBytes;
+    if (cached > allowed) {
+      const size_t for_calls = of_calls * allowed / cached;
+      calls_.TrimSessions(for_calls);
+      dispatcher_.TrimSessions(allowed - for_calls);
+      cached = allowed;
     }
-    connections_.SetMemoryLimit(all - cached);
+    connections_.SetMemoryLimit(all - cached * kCachedSessionBytes);
   }
 
   MemoryClaim ClaimOf(const ReceivedRequest& header, size_t body_bytes,
@@ -451,7 +458,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     HttpCall& call = std::get<HttpCall>(called);
     if (call.subscribes) return subscriptions_.OnRequest(id, std::move(call));
     const bool to_actor = call.target.method.has_value();
-    connections_.BeginCall(id);
+    connections_.BeginCall(id, /*may_have_effect=*/true);
     calls_.Call(std::move(call),
                 [this, id, to_actor](const HttpResponse& response) {
                   connections_.EndCall(id);

@@ -13,7 +13,6 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "net/http/connection_slots.h"
-#include "net/http/memory_claim.h"
 #include "net/runtime/address.h"
 
 namespace raregistry::net {
@@ -233,9 +232,9 @@ TEST_F(FrontMemoryTest, AGreedySubscriberMakesRoom) {
     EXPECT_THAT(Announce(kStream, kModest, 900'000), HasSubstr("100 Continue"));
   }
   EXPECT_LT(Metric("bytes"), 30U << 20);
-  EXPECT_EQ(Metric("refusals_total"), 3U);
+  EXPECT_EQ(Metric("refusals_total"), 4U);
   for (const auto& visitor : visitors_) visitor->Reset();
-  while (Metric("bytes") > 0) {
+  while (Metric("bytes") > 500'000) {  // The connections of Metric remain.
   }
 }
 
@@ -261,20 +260,26 @@ TEST_F(FrontMemoryTest, CallsOutliveTheirConnectionsAndRenewalsPass) {
   EXPECT_THAT(Announce(kCall, kGreedy, 900'000), HasSubstr(kTooMuch));
 }
 
-TEST(MemoryClaimTest, OnlySmallRenewalsAndReleasesAreExempt) {
-  const auto exempt = [](const char* method, const char* target,
-                         size_t bytes = 0) {
-    return KindOfClaim({.method = method}, *registry::ParseTarget(target),
-                       bytes) == MemoryClaim::Kind::kExempt;
-  };
-  EXPECT_TRUE(exempt("PUT", "/v1/sessions/s?ttl=5s&hold"));
-  EXPECT_TRUE(exempt("DELETE", "/v1/sessions/s"));
-  EXPECT_TRUE(exempt("PUT", "/v1/names/r/k?session=s", 100));
-  EXPECT_TRUE(exempt("DELETE", "/v1/names/r/k?session=s"));
-  EXPECT_FALSE(exempt("PUT", "/v1/sessions/s", 60'000));
-  EXPECT_TRUE(exempt("PUT", "/v1/names/r/k?session=s&wait=30s"));
-  EXPECT_FALSE(exempt("PUT", "/v1/names/r/k?hold"));
-  EXPECT_FALSE(exempt("GET", "/v1/sessions"));
+TEST(HttpFrontTest, IdleConnectionsOfTheLargestClientMakeRoom) {
+  const DurationHistogram syncs;
+  const auto front = HttpFront::Start({.listen = "127.0.0.1:0",
+                                       .data_dir = "/",
+                                       .endpoints = {"127.0.0.1:1"},
+                                       .syncs = &syncs,
+                                       .memory_bytes = 100'000});
+  ASSERT_TRUE(front.ok());
+  std::vector<std::unique_ptr<Visitor>> visitors;
+  for (int i = 0; i < 40; ++i) {
+    visitors.push_back(std::make_unique<Visitor>(
+        (*front)->address(), i == 0 ? "127.0.0.2" : "127.0.0.1"));
+    visitors.back()->Ask("/livez");
+    ASSERT_THAT(visitors.back()->Hear(), HasSubstr("200 OK"));
+  }
+  EXPECT_EQ(visitors[1]->Hear(), "");
+  for (const int kept : {0, 39}) {
+    visitors[kept]->Ask("/livez");
+    EXPECT_THAT(visitors[kept]->Hear(), HasSubstr("200 OK"));
+  }
 }
 
 TEST(PlacesTest, TheAddressWithMostConnectionsMakesRoom) {

@@ -54,9 +54,11 @@ void HttpSubscriptions::OnRequest(registry::HttpRequestId id, HttpCall call) {
       .request = std::move(call.message),
       .host_crashes_max = call.target.host_crashes_max,
       .after_crash = call.after_crash};
+  connections_->BeginCall(id, /*may_have_effect=*/false);
   calls_->Authorize(call, [this, id, subscribe = std::move(subscribe)](
                               const registry::MessageDone& verdict) mutable {
     using Kind = registry::SubscriptionChanged::Kind;
+    connections_->EndCall(id);
     if (!streams_.contains(id)) return;
     if (verdict.error == registry::Error::kOk) {
       return clients_->Subscribe(secrets_.at(id), std::move(subscribe));

@@ -109,7 +109,7 @@ CallSessions::Step CallSessions::Continue(const CallIdentity& identity,
                    "a permanent session keeps no receipts; use a session that "
                    "has a lease"};
   }
-  if (checked_.size() >= kCheckedSessionsMax) checked_.clear();
+  Trim(kCheckedSessionsMax - 1);
   checked_[session] = {identity.secret, identity.session_name,
                        now + kSessionCheckLasts};
   return identity.call;

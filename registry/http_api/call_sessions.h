@@ -46,6 +46,10 @@ class CallSessions {
                 raft::Time now);
   // The session may have ended, so its next call is checked again.
   void Forget(SessionId session) { checked_.erase(session); }
+  // Keeps the newest sessions.
+  void Trim(size_t count) {
+    while (checked_.size() > count) checked_.erase(checked_.begin());
+  }
   size_t size() const { return checked_.size(); }
 
  private:

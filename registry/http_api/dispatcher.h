@@ -97,9 +97,9 @@ class RequestDispatcher {
   }
   // The node now belongs to another cluster, with other session IDs.
   void ForgetCluster() { knowledge_ = {}; }
-  // The cache of sessions only saves calls, so the host may clear it.
+  // The cache of sessions only saves calls, so the host may shrink it.
   size_t cached_sessions() const { return knowledge_.session_count(); }
-  void ForgetSessions() { knowledge_.ForgetSessions(); }
+  void TrimSessions(size_t count) { knowledge_.TrimSessions(count); }
 
   // A HEAD request never begins a stream.
   void OnRequest(HttpRequestId id, const HttpRequest& request,

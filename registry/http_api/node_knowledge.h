@@ -41,11 +41,19 @@ class NodeKnowledge {
     return found->second;
   }
   void RememberSession(const std::string& name, const Session& session) {
-    if (sessions_.size() >= kSessionsMax) sessions_.clear();
+    TrimSessions(kSessionsMax - 1);
     sessions_[name] = session;
   }
   void ForgetSession(const std::string& name) { sessions_.erase(name); }
-  void ForgetSessions() { sessions_.clear(); }
+  // The names take turns, so the entry of a dead session does not stay forever.
+  void TrimSessions(size_t count) {
+    while (sessions_.size() > count) {
+      auto next = sessions_.upper_bound(last_trimmed_);
+      if (next == sessions_.end()) next = sessions_.begin();
+      last_trimmed_ = next->first;
+      sessions_.erase(next);
+    }
+  }
   size_t session_count() const { return sessions_.size(); }
 
   // The registry had this kind at the revision `at`.
@@ -74,6 +82,7 @@ class NodeKnowledge {
 
   raft::Version cluster_version_ = raft::kFirstVersion;
   absl::btree_map<std::string, Session> sessions_;
+  std::string last_trimmed_;
   absl::btree_map<std::string, Kind> kinds_;
 };
 

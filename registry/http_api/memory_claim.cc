@@ -1,25 +1,27 @@
-#include "net/http/memory_claim.h"
+#include "registry/http_api/memory_claim.h"
 
-#include <functional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "registry/http_api/call_sessions.h"
+#include "registry/http_api/parameters.h"
 
-namespace raregistry::net {
+namespace raregistry::registry {
 namespace {
 
 // A larger value would let an exempt request hold much memory.
 constexpr size_t kRenewalBodyBytesMax = 4 << 10;
 
-// Repeating the PUT of a name renews its session, too.
-bool RenewsOrReleases(std::string_view method,
-                      const registry::HttpTarget& target) {
+// Repeating the PUT of a name renews its session, too. A `hold` stays open, so
+// a new one is no renewal.
+bool RenewsOrReleases(std::string_view method, const HttpTarget& target) {
   const std::vector<std::string>& path = target.path;
   return (method == "PUT" || method == "DELETE") && path.size() > 1 &&
          path[0] == "v1" &&
          (path[1] == "sessions" ||
-          (path[1] == "names" && target.parameters.contains("session")));
+          (path[1] == "names" && target.parameters.contains("session"))) &&
+         !Parameters(&target).Flag("hold");
 }
 
 }  // namespace
@@ -30,21 +32,15 @@ bool RenewsOrReleases(std::string_view method,
 // by the cluster client, and in that client's output.
 size_t MemoryClaim::copies() const { return kind == Kind::kCall ? 2 : 3; }
 
-registry::HttpResponse MemoryClaim::Refusal(std::string_view why) const {
+HttpResponse MemoryClaim::Refusal(std::string_view why) const {
   // After the prefix, clients repeat even a call on another node.
-  std::string detail(kind == Kind::kCall ? registry::kNotRelayed : "");
+  std::string detail(kind == Kind::kCall ? kNotRelayed : "");
   detail += why;
-  return registry::ErrorResponse(registry::Error::kUnavailable, detail);
+  return ErrorResponse(Error::kUnavailable, detail);
 }
 
-uint64_t PayerOf(std::string_view account, std::string_view address) {
-  const std::hash<std::string_view> hash;
-  return account.empty() ? hash(address) : ~hash(account);
-}
-
-MemoryClaim::Kind KindOfClaim(const registry::HttpRequest& request,
-                              const registry::HttpTarget& target,
-                              size_t body_bytes) {
+MemoryClaim::Kind KindOfClaim(const HttpRequest& request,
+                              const HttpTarget& target, size_t body_bytes) {
   using Kind = MemoryClaim::Kind;
   const auto output = target.parameters.find("output");
   const bool streams =
@@ -64,9 +60,16 @@ MemoryClaim::Kind KindOfClaim(const registry::HttpRequest& request,
              : Kind::kOther;
 }
 
-bool IsCall(const registry::HttpTarget& target) {
+bool WaitsForChange(const CallBody& body) {
+  const auto* read = std::get_if<ReadRequest>(&body);
+  if (read == nullptr) return false;
+  const auto* changes = std::get_if<Changes>(&read->operation);
+  return changes != nullptr && changes->wait > raft::Duration(0);
+}
+
+bool IsCall(const HttpTarget& target) {
   const std::vector<std::string>& path = target.path;
   return path.size() > 1 && path[0] == "v1" && path[1] == "calls";
 }
 
-}  // namespace raregistry::net
+}  // namespace raregistry::registry
