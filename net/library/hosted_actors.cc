@@ -114,11 +114,13 @@ void HostedActors::Add(Work work, Lease lease) {
   }
   tasks_.push_back(task);
   added_.push_back({[run = task.get()] { run->Run(); }, is_stop, is_delivery,
-                    std::move(task), tag, is_nested});
+                    is_nested, tag, std::move(task)});
 }
 
 void HostedActors::HandOver() {
-  if (!added_.empty()) threads_->QueueAll(std::exchange(added_, {}));
+  if (added_.empty()) return;
+  threads_->QueueAll(added_);
+  added_.clear();
 }
 
 bool HostedActors::Recall(registry::ActivationId activation) {

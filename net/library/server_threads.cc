@@ -70,8 +70,7 @@ ServerThreads::Job ServerThreads::Queue(std::function<void()> work,
 }
 
 // A waiting job may occupy the shared thread, and may wait for these jobs.
-// NOLINTNEXTLINE(performance-unnecessary-value-param): the jobs are moved out.
-void ServerThreads::QueueAll(std::vector<NewJob> all) {
+void ServerThreads::QueueAll(std::span<NewJob> all) {
   const std::lock_guard<std::mutex> lock(mutex_);
   if (drained_) return;
   for (NewJob& one : all) {

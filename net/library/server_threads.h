@@ -10,7 +10,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <vector>
+#include <span>
 
 #include "absl/container/flat_hash_map.h"
 #include "net/library/threads.h"
@@ -28,10 +28,10 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
     std::function<void()> work;
     bool is_stop = false;
     bool is_urgent = false;
+    bool is_nested = false;
+    uint64_t tag = 0;  // see ServerSlots::Add
     // Lives as long as `work`, which would allocate if it captured this.
     std::shared_ptr<void> data = nullptr;
-    uint64_t tag = 0;  // see ServerSlots::Add
-    bool is_nested = false;
   };
 
   // `threads` is used until Drain returns. A `bound` of 0 means no limit.
@@ -53,7 +53,8 @@ class ServerThreads : public std::enable_shared_from_this<ServerThreads> {
   Job Queue(std::function<void()> work, bool is_stop);
   // Queues jobs that are usually short. They share a thread until a job takes
   // long (Threads::RunShort). If no thread is available, they are destroyed.
-  void QueueAll(std::vector<NewJob> all);
+  // The caller clears the elements, and can then use its buffer again.
+  void QueueAll(std::span<NewJob> all);
   // The first step of a job that may still be queued has become a stop.
   void MarkStop(Job job);
 

@@ -110,11 +110,10 @@ uint64_t ActorCalls::Add(StartMessage&& start, SharedText shared_text,
   const bool nested = start.from != Pid();
   if (nested) ++routes_.at(id).nested;
   bytes_ += text.size();
-  const auto added = calls_.emplace_hint(
-      calls_.end(), number,
+  Call& call = spare_calls_.Append(
+      &calls_, number,
       Call{start.message, id, std::move(method), std::move(start.text),
            env->now, start.deadline, nested, start.promised});
-  Call& call = added->second;
   call.shared_text = std::move(shared_text);
   call.crashes_max =
       start.host_crashes_max.value_or(env->options.host_crashes_max);
@@ -356,7 +355,7 @@ void ActorCalls::EndAttempt(uint64_t number, bool in_doubt, const Env& env) {
 
 void ActorCalls::Finish(uint64_t number, Error error, std::string text,
                         Env* env, bool from_handler) {
-  const auto node = calls_.extract(number);
+  auto node = calls_.extract(number);
   const Call& call = node.mapped();
   Route& route = routes_.at(call.route);
   route.waiting.erase(number);
@@ -368,6 +367,7 @@ void ActorCalls::Finish(uint64_t number, Error error, std::string text,
   bytes_ -= call.request().size();
   Report({call.message, error, std::move(text), from_handler}, call.crashes,
          env);
+  spare_calls_.Keep(std::move(node));
 }
 
 void ActorCalls::Fail(uint64_t number, Error error, std::string text,

@@ -33,6 +33,7 @@
 #include "registry/actors/call_slots.h"
 #include "registry/actors/host_links.h"
 #include "registry/actors/host_list_reader.h"
+#include "registry/actors/spare_nodes.h"
 
 namespace raregistry::registry {
 
@@ -258,6 +259,7 @@ class ActorCalls {
   Sequence last_sequence_;
   size_t bytes_ = 0;
   std::map<uint64_t, Call> calls_;
+  SpareNodes<Call> spare_calls_;
   absl::btree_set<std::pair<raft::Time, uint64_t>> deadlines_;
   absl::btree_map<uint64_t, Attempt> attempts_;
   std::map<RouteId, Route> routes_;
