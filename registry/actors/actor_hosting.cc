@@ -184,6 +184,7 @@ void ActorHosting::OnBatchRun(BatchRun&& run, Env* env) {
     return Advance(actor, env);
   }
   const auto commit = calls_.OnRun(actor, std::move(run.results), env);
+  batches_.RecallMisjudged(*actor.type, env);
   if (!commit.has_value()) return Advance(actor, env);  // The name was lost.
   switch (*commit) {
     case CallQueues::Commit::kInMemory:

@@ -15,9 +15,13 @@ namespace {
 constexpr size_t kPassingMax = 32;
 // A batch may be this many times as long as the last wait for a thread.
 constexpr int64_t kEarnedPerWait = 4;
-// A deferred actor gets a new tag if its expected time has grown by both.
+// A waiting actor gets a new tag if its expected time has grown by both.
 constexpr int64_t kMisjudgedFactor = 4;
 constexpr raft::Duration kMisjudgedBy = raft::Millis(1);
+
+bool IsMisjudged(int64_t guess_us, raft::Duration time) {
+  return time.value() > kMisjudgedFactor * guess_us + kMisjudgedBy.value();
+}
 
 }  // namespace
 
@@ -37,8 +41,9 @@ bool Batches::OnLoaded(ActivationId id, CallResult* result) {
 raft::Duration Batches::Expected(const HostedType& type, const Host& host,
                                  const Object& object,
                                  const WaitingCall& call) {
-  return call.took.value_or(type.load.first_time(call.method)) +
-         (object.status.started ? 0 : host.start_time.value());
+  const raft::Duration took =
+      call.took ? *call.took : type.load.FirstTime(call.method, call.caller);
+  return took + (object.status.started ? 0 : host.start_time.value());
 }
 
 // A handler may be waiting for a nested call, so that call does not share with
@@ -59,6 +64,13 @@ bool Batches::HasRoom(const HostedType& type, const Host& host, uint64_t tag) {
   const uint64_t kept = host.crowded && tag >= host.highest_tag ? quarter : 0;
   return host.running + kept < type.settings.batches_max ||
          host.running - host.nested < quarter;
+}
+
+void Batches::Grant(Object* object, const Turn& turn) {
+  object->claim = turn.claim;
+  object->method = static_cast<uint32_t>(turn.call.method);
+  object->guessed = !turn.call.took.has_value();
+  object->nested = turn.call.nested;
 }
 
 void Batches::SetWaiting(Host* host, Object* object, bool waiting) {
@@ -95,8 +107,7 @@ bool Batches::Defer(HostedActor actor, const WaitingCall& call) {
        host.running < actor.type->settings.batches_max + kPassingMax);
   // A recalled batch leaves a job behind, so a stuck host must not queue more.
   if (!actor.type->condition.stuck() && (has_turn || call.nested)) {
-    object.claim = turn.claim;
-    object.nested = call.nested;
+    Grant(&object, turn);
     return false;
   }
   // The call that got the actor its place may have been refused since.
@@ -125,18 +136,14 @@ ActivationId Batches::NextDeferred(const HostedType& type) {
     const bool has_calls = object.waiting;
     SetWaiting(&host, &object, false);
     // A burst that looked quick must not stay ahead once it has proved slow.
-    if (has_calls &&
-        Expected(type, host, object, turn.call).value() >
-            kMisjudgedFactor * turn.expected.value() + kMisjudgedBy.value()) {
+    if (has_calls && IsMisjudged(turn.expected.value(),
+                                 Expected(type, host, object, turn.call))) {
       Enqueue(&host, id, &object, NewTurn(type, host, object, turn.call));
       SetWaiting(&host, &object, true);
       continue;
     }
     object.status.deferred = false;
-    if (!object.runs_calls) {
-      object.claim = turn.claim;
-      object.nested = turn.call.nested;
-    }
+    if (!object.runs_calls) Grant(&object, turn);
     return id;
   }
   return {};
@@ -197,6 +204,7 @@ void Batches::BeginTurn(HostedActor actor, RunBatch* run) {
   object.runs_calls = true;
   host.shares.Add(object.claim);
   if (object.nested) ++host.nested;
+  if (object.guessed) host.guessed.push_back(actor->id);
   host.highest_tag = std::max(host.highest_tag, object.claim.tag);
   run->tag = object.claim.tag;
   run->nested = object.nested;
@@ -208,6 +216,8 @@ void Batches::EndTurn(Host* host, Object* object, const BatchRun& run,
   const bool ran_calls = std::exchange(object->runs_calls, false);
   if (ran_calls) host->shares.Remove(object->claim);
   if (ran_calls && object->nested) --host->nested;
+  const bool guessed = ran_calls && object->guessed;
+  if (guessed) std::erase(host->guessed, run.activation);
   if (host->running == 1) {
     host->crowded = false;
     host->highest_tag = 0;
@@ -215,6 +225,8 @@ void Batches::EndTurn(Host* host, Object* object, const BatchRun& run,
   if (run.recalled) return;
   raft::Duration took = run.setup;
   for (const ActorResult& one : run.results) took = took + one.took.value();
+  host->surprised =
+      guessed && IsMisjudged(static_cast<int64_t>(object->claim.weight), took);
   host->shares.NoteRun(ran_calls ? object->claim.tag : 0, took,
                        host->running + host->waiting, &object->paid_at);
   // Between slow handlers, short batches could not use up a key's share.
@@ -251,6 +263,25 @@ bool Batches::EndRun(HostedActor actor, const BatchRun& run, raft::Time now) {
     actor.type->condition.NoteGoodStart();
   }
   return true;
+}
+
+// A burst of slow calls to new keys looks quick until the first one ends. Its
+// other batches would keep their low tags, and fill all threads again and
+// again.
+void Batches::RecallMisjudged(const HostedType& type, Env* env) {
+  Host& host = hosts_.at(type.settings.host);
+  if (!std::exchange(host.surprised, false)) return;
+  std::erase_if(host.guessed, [&](ActivationId id) {
+    const Object& object = Of(id);
+    const WaitingCall call{.method = object.method,
+                           .caller = object.claim.caller};
+    if (!IsMisjudged(static_cast<int64_t>(object.claim.weight),
+                     Expected(type, host, object, call))) {
+      return false;
+    }
+    env->Emit(RecallBatch{type.settings.host, id});
+    return true;
+  });
 }
 
 void Batches::AwaitConfirmation(ActivationId id) {

@@ -64,6 +64,9 @@ class Batches {
   // Returns whether the batch has run. If so, QueueSave, AwaitConfirmation or
   // Complete follows.
   bool EndRun(HostedActor actor, const BatchRun& run, raft::Time now);
+  // Follows the measurement of a batch of calls. If that batch was far slower
+  // than guessed, this recalls the waiting batches that shared the mistake.
+  void RecallMisjudged(const HostedType& type, Env* env);
   void AwaitConfirmation(ActivationId id);
   // `state` is absent if it has not changed.
   void QueueSave(ActivationId id, std::optional<std::string> state);
@@ -109,6 +112,9 @@ class Batches {
     // places from which they have moved up.
     std::vector<Place> deferred;
     size_t waiting = 0;  // deferred actors that have calls
+    // The RunBatch effects whose tags rest on HostLoad::FirstTime.
+    std::vector<ActivationId> guessed;
+    bool surprised = false;  // one of them has just proved far slower
     ThreadShares shares;
     uint64_t highest_tag = 0;  // of all RunBatch effects
     bool crowded = false;      // far more batches are allowed than get a thread
@@ -124,11 +130,13 @@ class Batches {
     SharedText next_state;  // of the batch; null: unchanged
     Revision modified;      // of the record with `state`
     Turn turn;              // while it is deferred
-    bool waiting = false;   // it counts in Host::waiting
     // Of the batch of calls that runs, or that may begin now.
     ThreadShares::Claim claim;
+    uint32_t method = 0;
+    bool guessed = false;  // the actor had not run the method before
     bool nested = false;
     bool runs_calls = false;
+    bool waiting = false;  // it counts in Host::waiting
     ThreadShares::PaidAt paid_at;
   };
 
@@ -139,6 +147,7 @@ class Batches {
   static bool HasRoom(const HostedType& type, const Host& host, uint64_t tag);
   static void Enqueue(Host* host, ActivationId id, Object* object,
                       const Turn& turn);
+  static void Grant(Object* object, const Turn& turn);
   static void SetWaiting(Host* host, Object* object, bool waiting);
   static void EndTurn(Host* host, Object* object, const BatchRun& run,
                       raft::Time now);

@@ -120,16 +120,15 @@ bool CallQueues::HasQueued(ActivationId id) const {
 }
 
 std::optional<WaitingCall> CallQueues::Peek(ActivationId id) {
-  Calls& calls = Of(id);
+  Calls* const found = Find(id);
+  if (found == nullptr) return std::nullopt;
+  Calls& calls = *found;
   if (calls.queue.empty()) {
     calls.nested = false;
     return std::nullopt;
   }
   const Request& first = calls.queue.front();
-  // The reads of all subscriptions count as those of one caller.
-  const bool polls = first.ticket.connection == Env::kOwnConnection;
-  return WaitingCall{first.method, calls.nested,
-                     polls ? SessionId() : first.call.session,
+  return WaitingCall{first.method, calls.nested, first.caller(),
                      calls.times.Find(first.method)};
 }
 
@@ -244,7 +243,8 @@ std::optional<CallQueues::Commit> CallQueues::OnRun(
     actor.type->load.NoteRun(request->method, result);
     if (result.status != ActorResult::Status::kNotRun) {
       if (!calls.times.Find(request->method).has_value()) {
-        actor.type->load.NoteFirstRun(request->method, result.took);
+        actor.type->load.NoteFirstRun(request->method, request->caller(),
+                                      result.took);
       }
       calls.times.Add(request->method, result.took);
     }
@@ -278,8 +278,10 @@ void CallQueues::RequeueFrom(ActivationId id, Requests::iterator first,
 }
 
 void CallQueues::AddToSave(ActivationId id, SaveRecord* save) {
+  const Calls* const calls = Find(id);
+  if (calls == nullptr) return;
   std::vector<OutgoingMessage>& outgoing = save->messages.outgoing;
-  const Requests& batch = Of(id).batch;
+  const Requests& batch = calls->batch;
   for (const Request& request : batch) {
     if (request.call.read_only) continue;
     save->calls.push_back({request.call.session, request.slot,
@@ -292,7 +294,9 @@ void CallQueues::AddToSave(ActivationId id, SaveRecord* save) {
 
 void CallQueues::AddChangedTimers(ActivationId id,
                                   std::set<std::string>* timers) {
-  for (const Request& request : Of(id).batch) {
+  const Calls* const calls = Find(id);
+  if (calls == nullptr) return;
+  for (const Request& request : calls->batch) {
     AddTimersOf(request.result, timers);
   }
 }
@@ -357,7 +361,9 @@ void CallQueues::OnConflict(HostedActor actor,
 }
 
 void CallQueues::Complete(HostedActor actor, Env* env) {
-  Requests& batch = Of(actor->id).batch;
+  Calls* const calls = Find(actor->id);
+  if (calls == nullptr) return;
+  Requests& batch = calls->batch;
   while (!batch.empty()) {
     const auto request = batch.begin();
     CallOutcome outcome =
@@ -382,7 +388,9 @@ void CallQueues::RefuseBatch(HostedActor actor, CallOutcome outcome,
 
 void CallQueues::RefuseQueue(HostedActor actor, CallOutcome outcome,
                              const std::string& text, Env* env) {
-  Requests& queue = Of(actor->id).queue;
+  Calls* const calls = Find(actor->id);
+  if (calls == nullptr) return;
+  Requests& queue = calls->queue;
   while (!queue.empty()) {
     Answer(actor, &queue, queue.begin(), outcome, text, env);
   }

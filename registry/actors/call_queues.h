@@ -86,6 +86,11 @@ class CallQueues {
       return load.LatestStart(method, times.Find(method), arrived,
                               call.deadline, now);
     }
+    // The reads of all subscriptions count as those of one caller.
+    SessionId caller() const {
+      return ticket.connection == Env::kOwnConnection ? SessionId()
+                                                      : call.session;
+    }
     HostMeter::Call Metered(HostedActor actor) const {
       const bool polls = ticket.connection == Env::kOwnConnection;
       return {actor->key, call.method,
@@ -122,6 +127,11 @@ class CallQueues {
   std::string_view WhyLate(HostedActor actor, const BatchStatus& status,
                            const Request& request, raft::Time now);
   Calls& Of(ActivationId id) { return calls_of_[id.value()]; }
+  // An actor that gets only messages needs no entry.
+  Calls* Find(ActivationId id) {
+    const auto found = calls_of_.find(id.value());
+    return found == calls_of_.end() ? nullptr : &found->second;
+  }
 
   absl::node_hash_map<uint64_t, Calls> calls_of_;
   std::set<std::pair<raft::Time, ActivationId>> checks_;

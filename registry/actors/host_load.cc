@@ -7,6 +7,8 @@ namespace raregistry::registry {
 namespace {
 
 constexpr raft::Duration kBatchTimeMax = raft::Millis(500);
+// Beyond so many callers, a method forgets their times and learns them again.
+constexpr size_t kTimedCallersMax = 1'024;
 
 }  // namespace
 
@@ -41,9 +43,21 @@ void HostLoad::NoteRun(size_t method, const ActorResult& result) {
   }
 }
 
-void HostLoad::NoteFirstRun(size_t method, raft::Duration took) {
-  raft::Duration& average = methods_[method].first_time;
-  average = raft::Duration((3 * average.value() + took.value()) / 4);
+raft::Duration HostLoad::FirstTime(size_t method, SessionId caller) const {
+  const Method& one = methods_[method];
+  const auto own = one.first_time_of.find(caller.value());
+  return own == one.first_time_of.end() ? one.first_time : own->second;
+}
+
+void HostLoad::NoteFirstRun(size_t method, SessionId caller,
+                            raft::Duration took) {
+  const auto update = [took](raft::Duration* average) {
+    *average = raft::Duration((3 * average->value() + took.value()) / 4);
+  };
+  Method& one = methods_[method];
+  update(&one.first_time);
+  if (one.first_time_of.size() > kTimedCallersMax) one.first_time_of.clear();
+  update(&one.first_time_of.try_emplace(caller.value(), took).first->second);
 }
 
 // A request that returns to its caller will arrive again, here or elsewhere.

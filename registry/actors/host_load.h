@@ -4,10 +4,12 @@
 #define RAREGISTRY_REGISTRY_ACTORS_HOST_LOAD_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "absl/container/flat_hash_map.h"
 #include "registry/actors/actors_io.h"
 #include "registry/calls/run_times.h"
 
@@ -24,10 +26,9 @@ class HostLoad {
   size_t FindMethod(const std::string& name) const;
   bool read_only(size_t method) const { return methods_[method].read_only; }
   const RunTimes& times(size_t method) const { return methods_[method].times; }
-  // What the method usually takes on an actor that has not run it before.
-  raft::Duration first_time(size_t method) const {
-    return methods_[method].first_time;
-  }
+  // What the method usually takes on an actor that has not run it before. The
+  // caller's own calls decide, once one of them has run.
+  raft::Duration FirstTime(size_t method, SessionId caller) const;
   raft::Duration commit_time() const { return commits_.usual(); }
   std::vector<MethodCounts> Counts() const;
 
@@ -35,7 +36,7 @@ class HostLoad {
   // Counts a call that was refused before it was queued.
   void NoteRefused(size_t method) { ++methods_[method].counts.refused; }
   void NoteRun(size_t method, const ActorResult& result);
-  void NoteFirstRun(size_t method, raft::Duration took);
+  void NoteFirstRun(size_t method, SessionId caller, raft::Duration took);
   // Follows every NoteQueued.
   void NoteEnded(size_t method, CallOutcome outcome, raft::Duration latency);
   void NoteMessage(size_t method, const ActorResult& result,
@@ -58,6 +59,8 @@ class HostLoad {
     bool read_only = false;
     RunTimes times;
     raft::Duration first_time = kBatchTime;  // a moving average
+    // The same average for each caller's session. It is never iterated.
+    absl::flat_hash_map<uint64_t, raft::Duration> first_time_of;
   };
 
   std::vector<Method> methods_;  // sorted by name

@@ -49,9 +49,11 @@ ThreadShares::Claim ThreadShares::NewClaim(SessionId caller,
   const auto busy = callers_.find(caller.value());
   const Caller own = busy == callers_.end() ? Caller() : busy->second;
   const size_t callers = callers_.size() + (own.keys == 0 ? 1 : 0);
+  // Likewise, a caller's many slow calls must not push the light keys aside.
+  const uint64_t usual = std::min(total_weight_ / keys, BatchCost(expected));
+  const uint64_t heavy = std::max(repeated, BatchCost(expected) - usual);
   const uint64_t as_key = weight * keys;
-  const uint64_t as_caller =
-      (own.weight + weight + repeated * own.keys) * callers;
+  const uint64_t as_caller = (own.weight + weight + heavy * own.keys) * callers;
   const uint64_t as_last = total_weight_ + weight + repeated * keys;
   const uint64_t tag = clock_ + std::min({as_key, as_caller, as_last});
   return {tag, caller, weight, share_};

@@ -132,6 +132,21 @@ TEST_F(FairThreadsTest, FreshKeysWithAQuickMethodKeepTheirCalls) {
   EXPECT_GE(Serve({quick, kBatchJob})[0], 95);
 }
 
+// Only its caller tells a new key's first call from those of the job.
+TEST_F(FairThreadsTest,
+       AModestCallerOfFreshKeysKeepsItsCallsBesideManyCallers) {
+  const CallStream modest{.per_second = 20, .timeout_ms = 2'000};
+  const CallStream job{.caller = 1,
+                       .per_second = 100,
+                       .took_ms = 240,
+                       .from_ms = 1'000,
+                       .callers = 10};
+  CallStream late = modest;
+  late.from_ms = 5'000;
+  EXPECT_GE(Serve({modest, job})[0], 95);
+  EXPECT_GE(Serve({late, job})[0], 95);
+}
+
 // Its keys are no lighter than those of the job.
 TEST_F(FairThreadsTest, AModestCallerKeepsItsCalls) {
   CallStream job = kBatchJob;
@@ -187,8 +202,7 @@ TEST_F(FairThreadsTest, SlowKeysThatAreAlwaysBusyGetOnlyTheirShare) {
   }
 }
 
-// The shares conflict here. The light keys are within theirs, but their caller
-// needs three quarters of the threads, and four others claim a fifth each.
+// The first 32 slow calls arrive before the host knows that they are slow.
 TEST_F(FairThreadsTest, LightKeysOfOneCallerBesideSlowKeysOfSeveral) {
   const CallStream light{
       .keys = 300, .per_second = 600, .took_ms = 20, .timeout_ms = 2'000};
@@ -198,7 +212,7 @@ TEST_F(FairThreadsTest, LightKeysOfOneCallerBesideSlowKeysOfSeveral) {
                         .took_ms = 1'000,
                         .method = 1'000,
                         .callers = 4};
-  EXPECT_GE(Serve({light, slow})[0], 85);
+  EXPECT_GE(Serve({light, slow})[0], 95);
 }
 
 TEST_F(FairThreadsTest, StartHooksCountAsThreadTime) {
