@@ -171,22 +171,33 @@ class ActorWork {
            May({Right::kCall, type, KeyRange::OfKey(key)}) && HostsAnyType();
   }
 
-  // Never true for `anonymous`. An account that only calls and reads does not
-  // pay for the search.
+  // Tests the types that the account may write, so only `write:*` costs a
+  // search of the registries. Never true for `anonymous`.
   template <typename Test>
   bool AnyType(Test test) const {
-    const auto writes = [](const Grant& grant) {
-      return grant.right >= Right::kWrite;
+    const auto lists_hosts = [&test](const auto& one) {
+      const std::string_view type = TypeListedIn(one.second.name());
+      return !type.empty() && test(type);
+    };
+    const auto grants_a_type = [&](const Grant& grant) {
+      if (grant.right < Right::kWrite || !grant.prefix.empty()) return false;
+      return grant.registry.empty()
+                 ? std::ranges::any_of(state_.registries(), lists_hosts)
+                 : test(grant.registry);
     };
     return account_ != AccountId() &&
-           std::ranges::any_of(state_.accounts().at(account_).grants, writes) &&
-           std::ranges::any_of(state_.registries(), [&test](const auto& one) {
-             const std::string_view type = TypeListedIn(one.second.name());
-             return !type.empty() && test(type);
-           });
+           std::ranges::any_of(state_.accounts().at(account_).grants,
+                               grants_a_type);
   }
   bool HostsAnyType() const {
-    return AnyType([this](std::string_view type) { return Hosts(type); });
+    const auto takes_calls = [this](SessionId id) {
+      return TakesCalls(state_.FindSession(id));
+    };
+    const auto& own = state_.accounts().at(account_).sessions;
+    const bool only_calls = own.size() <= state_.registries().size() &&
+                            std::ranges::none_of(own, takes_calls);
+    return !only_calls &&
+           AnyType([this](std::string_view type) { return Hosts(type); });
   }
 
   const Record* HolderOf(std::string_view type, std::string_view key) const {

@@ -199,9 +199,13 @@ bool Quotas::WithinRate(const StateMachine& state, std::optional<Revision> by,
 
 bool Quotas::WithinRate(const StateMachine& state, std::optional<Revision> by,
                         const ReadOperation& read, raft::Time now) {
-  return (exempts_actor_work_ && by.has_value() &&
-          IsActorWork(state, QuotaOwner(state, by), read)) ||
-         WithinRate(state, by, now);
+  if (exempts_actor_work_ && by.has_value()) {
+    const AccountId owner = QuotaOwner(state, by);
+    if (!IsFreeOfQuotas(state, owner) && IsActorWork(state, owner, read)) {
+      return true;
+    }
+  }
+  return WithinRate(state, by, now);
 }
 
 Failure Quotas::TooManyRequests() const {
