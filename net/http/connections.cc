@@ -242,6 +242,11 @@ ResponseSender HttpConnections::Sender() const {
 void HttpConnections::Respond(RequestId id, const HttpResponse& response) {
   Connection* connection = Find(id);
   if (connection == nullptr) return;
+  if (std::exchange(connection->hold_refused, false) &&
+      registry::IsOutcomeOfRenewal(response)) {
+    return RefuseAndClose(
+        connection, connection->claim.Refusal(registry::kClientHoldsTooMuch));
+  }
   if (response.body.size() > kSmallOutputBytes && !connection->head &&
       !connection->may_have_effect) {
     // A refusal is better than a response that breaks off.
@@ -347,12 +352,14 @@ registry::ConnectionUse HttpConnections::UseOf(
   using Phase = registry::ConnectionUse::Phase;
   const State state = connection.state;
   Phase phase = Phase::kServing;
-  if (state == State::kReading || state == State::kClosing)
-    phase = Phase::kIdle;
+  const bool reading = state == State::kReading;
+  if (reading || state == State::kClosing) phase = Phase::kIdle;
   if (state == State::kHolding) phase = Phase::kHolding;
   return {.claim = connection.claim,
           .phase = phase,
           .encrypted = connection.who.encrypted,
+          .arriving = reading && (connection.request == RequestId() ||
+                                  connection.reader.in_request()),
           .claimed_early = connection.claimed_early,
           .may_have_effect = connection.may_have_effect,
           .input_bytes = connection.reader.input_bytes(),
@@ -381,6 +388,18 @@ bool HttpConnections::Admit(RequestId id, const MemoryClaim& claim,
   return unfinished_.contains(id);
 }
 
+bool HttpConnections::HasRoomForHold(RequestId id, const MemoryClaim& claim,
+                                     const registry::HttpRequest& request) {
+  Connection* connection = Find(id);
+  connection->claim = claim;
+  connection->request_bytes = request.target.size() + request.body.size();
+  Charge(connection);
+  if (ChooseVictim(connection->id) != connection->id.value()) return true;
+  ++refusals_;
+  connection->hold_refused = true;
+  return false;
+}
+
 bool HttpConnections::AdmitWait(RequestId id) {
   Connection* connection = Find(id);
   if (connection == nullptr ||
@@ -392,11 +411,8 @@ bool HttpConnections::AdmitWait(RequestId id) {
   waiting.may_have_effect = false;
   memory_.Set(connection->id.value(), waiting);
   const bool admitted = ChooseVictim(connection->id) != connection->id.value();
-  if (admitted) {
-    connection->claim = waiting.claim;
-  } else {
-    ++refusals_;
-  }
+  if (admitted) connection->claim = waiting.claim;
+  if (!admitted) ++refusals_;
   Charge(connection);
   return admitted;
 }

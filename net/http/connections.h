@@ -89,6 +89,10 @@ class HttpConnections {
   // then, a request is exempt.
   bool Admit(RequestId id, const MemoryClaim& claim,
              const registry::HttpRequest& request);
+  // Call it before Admit. If it returns false, the caller must serve a renewal
+  // instead of the `hold`, and a refusal replaces that renewal's response.
+  bool HasRoomForHold(RequestId id, const MemoryClaim& claim,
+                      const registry::HttpRequest& request);
   // The request is about to wait, so it is no renewal. Returns false if there
   // is no room for it. The caller must then finish it.
   bool AdmitWait(RequestId id);
@@ -142,6 +146,7 @@ class HttpConnections {
     bool http_1_0 = false;
     bool may_have_effect = false;
     bool in_call = false;
+    bool hold_refused = false;
     bool long_body = false;  // it is in `long_bodies_`
     // Of the current request or, between requests, of the previous one.
     MemoryClaim claim;

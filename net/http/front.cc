@@ -274,6 +274,20 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   void OnRequest(HttpRequestId id, const ReceivedRequest& received,
                  const OtherSide& who) override {
     const HttpRequest& request = received.request;
+    const auto target = registry::RenewalOfHold(request);
+    if (!target.has_value() ||
+        connections_.HasRoomForHold(
+            id, ClaimOf(received, request.body.size(), who), request)) {
+      return Route(id, received, who);
+    }
+    ReceivedRequest renewal = received;
+    renewal.request.target = *target;
+    renewal.request.body.clear();
+    Route(id, renewal, who);
+  }
+  void Route(HttpRequestId id, const ReceivedRequest& received,
+             const OtherSide& who) {
+    const HttpRequest& request = received.request;
     if (request.method == "OPTIONS" && request.target == "*") {
       return connections_.Respond(id, ServerOptionsResponse());
     }

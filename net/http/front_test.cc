@@ -254,6 +254,10 @@ TEST_F(FrontMemoryTest, CallsOutliveTheirConnectionsAndRenewalsPass) {
   EXPECT_THAT(browser.Hear(),
               testing::AllOf(HasSubstr("200 OK"), HasSubstr(kTooMuch)));
   EXPECT_THAT(Put("/v1/sessions/s", kGreedy), HasSubstr("412 Pre"));
+  // A refused hold goes on as a renewal if it names a session.
+  const std::string hold = "/v1/names/registry/a-key-of-some-length?hold";
+  EXPECT_THAT(Put(hold, kGreedy), HasSubstr(kTooMuch));
+  EXPECT_THAT(Put(hold + "&session=s", kGreedy), HasSubstr("412 Pre"));
   EXPECT_THAT(Put("/v1/metadata/registry/key", kModest), HasSubstr("412 Pre"));
   for (const auto& visitor : visitors_) visitor->Reset();
   Metric("bytes");
@@ -268,6 +272,11 @@ TEST(HttpFrontTest, IdleConnectionsOfTheLargestClientMakeRoom) {
                                        .syncs = &syncs,
                                        .memory_bytes = 100'000});
   ASSERT_TRUE(front.ok());
+  Visitor silent((*front)->address());
+  Visitor halfway((*front)->address());
+  halfway.Ask("/livez");
+  ASSERT_THAT(halfway.Hear(), HasSubstr("200 OK"));
+  halfway.Write("GET /livez HTTP/1.1\r\n");
   std::vector<std::unique_ptr<Visitor>> visitors;
   for (int i = 0; i < 40; ++i) {
     visitors.push_back(std::make_unique<Visitor>(
@@ -276,6 +285,10 @@ TEST(HttpFrontTest, IdleConnectionsOfTheLargestClientMakeRoom) {
     ASSERT_THAT(visitors.back()->Hear(), HasSubstr("200 OK"));
   }
   EXPECT_EQ(visitors[1]->Hear(), "");
+  silent.Ask("/livez");
+  EXPECT_THAT(silent.Hear(), HasSubstr("200 OK"));
+  halfway.Write("Host: localhost\r\n\r\n");
+  EXPECT_THAT(halfway.Hear(), HasSubstr("200 OK"));
   for (const int kept : {0, 39}) {
     visitors[kept]->Ask("/livez");
     EXPECT_THAT(visitors[kept]->Hear(), HasSubstr("200 OK"));

@@ -21,12 +21,14 @@ uint64_t BytesOfRequest(const ConnectionUse& use) {
 void ClientMemory::SetLimit(uint64_t limit) {
   limit_ = limit;
   requests_.SetLimit(limit - limit / kReservedPart);
+  holds_.SetLimit(limit - limit / 4);
 }
 
 // Holds cannot be revoked. If the caches could grow after a client has filled
 // its share with holds, they would take the room of all other clients.
 uint64_t ClientMemory::CacheLimit(uint64_t all) const {
-  const uint64_t needed = requests_.total() + all / 8;
+  const uint64_t needed =
+      std::max(requests_.total() + all / 8, holds_.total() / 3 * 4 + all / 16);
   const uint64_t spare = all - std::min(all, needed);
   const uint64_t so_far = all - std::min(all, limit_);
   return std::min(all / 4, std::max({spare, so_far, all / 64}));
@@ -55,8 +57,11 @@ bool ClientMemory::Set(uint64_t connection, const ConnectionUse& use) {
       use.phase != Phase::kHolding &&
       (large_input ||
        (!renews && (!use.may_have_effect || use.output_bytes > 0)));
-  RemoveIdle(connection);
-  if (idle) AddIdle(connection, client, basic);
+  const bool holds = open && use.claim.kind == MemoryClaim::Kind::kHold;
+  idle_.Remove(connection);
+  arriving_.Remove(connection);
+  if (idle) (use.arriving ? arriving_ : idle_).Add(connection, client, basic);
+  holds_.Set(connection, {client, holds ? basic : 0, revocable});
   renewals_.Set(connection, {client, renews ? basic : 0});
   requests_.Set(connection,
                 {client, extra + (renews || idle ? 0 : basic), revocable});
@@ -64,7 +69,9 @@ bool ClientMemory::Set(uint64_t connection, const ConnectionUse& use) {
 }
 
 void ClientMemory::Remove(uint64_t connection) {
-  RemoveIdle(connection);
+  idle_.Remove(connection);
+  arriving_.Remove(connection);
+  holds_.Remove(connection);
   renewals_.Remove(connection);
   requests_.Remove(connection);
 }
@@ -77,46 +84,58 @@ void ClientMemory::AddOrphan(uint64_t request, const ConnectionUse& use) {
 
 void ClientMemory::EndOrphan(uint64_t request) { Remove(kOrphanBit | request); }
 
+std::optional<uint64_t> ClientMemory::ChooseVictim(uint64_t newcomer) {
+  const std::optional<uint64_t> hold = holds_.ChooseVictim(newcomer);
+  return hold.has_value() ? hold : requests_.ChooseVictim(newcomer);
+}
+
 std::optional<uint64_t> ClientMemory::ChooseIdle() const {
-  if (total() <= limit_ || idle_bytes_ <= limit_ / kReservedPart / 2) {
-    return std::nullopt;
+  if (total() <= limit_) return std::nullopt;
+  if (arriving_.bytes() > limit_ / 2) return arriving_.Choose();
+  if (total() - arriving_.bytes() > limit_ &&
+      idle_.bytes() > limit_ / kReservedPart / 2) {
+    return idle_.Choose();
   }
+  return std::nullopt;
+}
+
+uint64_t ClientMemory::IdleGroup::Choose() const {
   // Among many small clients, the largest one may have only two connections,
   // which have just opened.
-  const auto [size, client] = *idle_ranking_.rbegin();
-  if (size < idle_bytes_ / 4) return idle_by_age_.begin()->second;
-  return idle_by_age_.at(idle_ages_.lower_bound({client, 0})->second);
+  const auto [size, client] = *ranking_.rbegin();
+  if (size < bytes_ / 4) return by_age_.begin()->second;
+  return by_age_.at(ages_.lower_bound({client, 0})->second);
 }
 
-void ClientMemory::AddIdle(uint64_t connection, uint64_t client,
-                           uint64_t size) {
+void ClientMemory::IdleGroup::Add(uint64_t connection, uint64_t client,
+                                  uint64_t size) {
   const uint64_t since = ++last_since_;
   idle_[connection] = {client, size, since};
-  idle_by_age_[since] = connection;
-  idle_ages_.emplace(client, since);
-  ResizeIdleClient(client, size, 0);
+  by_age_[since] = connection;
+  ages_.emplace(client, since);
+  Resize(client, size, 0);
 }
 
-void ClientMemory::RemoveIdle(uint64_t connection) {
+void ClientMemory::IdleGroup::Remove(uint64_t connection) {
   const auto found = idle_.find(connection);
   if (found == idle_.end()) return;
   const Idle idle = found->second;
   idle_.erase(found);
-  idle_by_age_.erase(idle.since);
-  idle_ages_.erase({idle.client, idle.since});
-  ResizeIdleClient(idle.client, 0, idle.size);
+  by_age_.erase(idle.since);
+  ages_.erase({idle.client, idle.since});
+  Resize(idle.client, 0, idle.size);
 }
 
-void ClientMemory::ResizeIdleClient(uint64_t client, uint64_t added,
-                                    uint64_t removed) {
-  idle_bytes_ = idle_bytes_ + added - removed;
-  uint64_t& size = idle_sizes_[client];
-  idle_ranking_.erase({size, client});
+void ClientMemory::IdleGroup::Resize(uint64_t client, uint64_t added,
+                                     uint64_t removed) {
+  bytes_ = bytes_ + added - removed;
+  uint64_t& size = sizes_[client];
+  ranking_.erase({size, client});
   size = size + added - removed;
   if (size == 0) {
-    idle_sizes_.erase(client);
+    sizes_.erase(client);
   } else {
-    idle_ranking_.emplace(size, client);
+    ranking_.emplace(size, client);
   }
 }
 

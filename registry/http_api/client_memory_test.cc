@@ -36,6 +36,48 @@ TEST(MemoryClaimTest, OnlySmallRenewalsAndReleasesAreExempt) {
   EXPECT_FALSE(WaitsForChange(ReadRequest{.operation = Changes{}}));
 }
 
+TEST(MemoryClaimTest, AHoldOfANamedSessionHasARenewal) {
+  const auto renewal = [](const char* target) {
+    return RenewalOfHold({.method = "PUT", .target = target}).value_or("");
+  };
+  EXPECT_EQ(renewal("/v1/sessions/s?ttl=5s&hold"), "/v1/sessions/s");
+  EXPECT_EQ(renewal("/v1/names/r/k?session=s&hold"), "/v1/sessions/s");
+  EXPECT_EQ(renewal("/v1/names/r/k?hold"), "");
+  EXPECT_EQ(renewal("/v1/names/r/hold?session=s"), "");
+  EXPECT_TRUE(IsOutcomeOfRenewal(ErrorResponse(Error::kSessionExpired, "")));
+  EXPECT_FALSE(IsOutcomeOfRenewal(ErrorResponse(Error::kPermissionDenied, "")));
+}
+
+TEST(ClientMemoryTest, HoldsOfManyClientsLeaveRoomForRequests) {
+  constexpr uint64_t kLimit = 8 << 20;
+  ClientMemory memory(kLimit);
+  for (uint64_t id = 1; id < 2'000; ++id) {
+    ConnectionUse use{.claim = {id, MemoryClaim::Kind::kHold},
+                      .phase = ConnectionUse::Phase::kServing};
+    memory.Set(id, use);
+    const bool refused = memory.ChooseVictim(id) == id;
+    use.phase = ConnectionUse::Phase::kHolding;
+    memory.Set(id, use);
+    if (refused) memory.Remove(id);
+  }
+  EXPECT_GT(memory.total(), kLimit / 3 * 2);
+  EXPECT_LE(memory.total(), kLimit / 4 * 3);
+  memory.Set(2'000, {.claim = {2'000, MemoryClaim::Kind::kOther},
+                     .phase = ConnectionUse::Phase::kServing,
+                     .result_bytes = 500'000});
+  EXPECT_EQ(memory.ChooseVictim(2'000), std::nullopt);
+}
+
+TEST(ClientMemoryTest, ArrivingConnectionsMayExceedTheLimitByHalf) {
+  ClientMemory memory(100 * kIdleConnectionBytes);
+  for (uint64_t id = 1; id <= 150; ++id) {
+    memory.Set(id, {.claim = {1}, .arriving = id > 100});
+    ASSERT_EQ(memory.ChooseIdle(), std::nullopt);
+  }
+  memory.Set(151, {.claim = {1}, .arriving = true});
+  EXPECT_EQ(memory.ChooseIdle(), 101U);
+}
+
 TEST(NodeKnowledgeTest, OnlyTheExcessIsTrimmedAndNoSessionStaysForever) {
   NodeKnowledge knowledge;
   knowledge.RememberSession("dead", {});

@@ -13,15 +13,17 @@ namespace {
 // A larger value would let an exempt request hold much memory.
 constexpr size_t kRenewalBodyBytesMax = 4 << 10;
 
-// Repeating the PUT of a name renews its session, too. A `hold` stays open, so
-// a new one is no renewal.
+bool IsHold(std::string_view method, const HttpTarget& target) {
+  return method == "PUT" && Parameters(&target).Flag("hold");
+}
+
+// Repeating the PUT of a name renews its session, too.
 bool RenewsOrReleases(std::string_view method, const HttpTarget& target) {
   const std::vector<std::string>& path = target.path;
   return (method == "PUT" || method == "DELETE") && path.size() > 1 &&
          path[0] == "v1" &&
          (path[1] == "sessions" ||
-          (path[1] == "names" && target.parameters.contains("session"))) &&
-         !Parameters(&target).Flag("hold");
+          (path[1] == "names" && target.parameters.contains("session")));
 }
 
 }  // namespace
@@ -54,10 +56,31 @@ MemoryClaim::Kind KindOfClaim(const HttpRequest& request,
   if (IsCall(target) && !streams) {
     return Kind::kCall;
   }
+  if (IsHold(request.method, target)) return Kind::kHold;
   return body_bytes <= kRenewalBodyBytesMax &&
                  RenewsOrReleases(request.method, target)
              ? Kind::kExempt
              : Kind::kOther;
+}
+
+std::optional<std::string> RenewalOfHold(const HttpRequest& request) {
+  if (request.target.find("hold") == std::string::npos) return std::nullopt;
+  const auto target = ParseTarget(request.target);
+  if (!target.ok() || !IsHold(request.method, *target) ||
+      !RenewsOrReleases(request.method, *target) || target->path.size() < 3) {
+    return std::nullopt;
+  }
+  // Without `ttl`, the PUT opens no session.
+  return "/v1/sessions/" +
+         PercentEncoded(target->path[1] == "sessions"
+                            ? target->path[2]
+                            : target->parameters.at("session"));
+}
+
+bool IsOutcomeOfRenewal(const HttpResponse& response) {
+  return response.status < 300 ||
+         response.status ==
+             ErrorResponse(Error::kSessionExpired, "session").status;
 }
 
 bool WaitsForChange(const CallBody& body) {

@@ -5,6 +5,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
+#include <string>
 #include <string_view>
 
 #include "registry/client/client.h"
@@ -18,6 +20,7 @@ struct MemoryClaim {
     kExempt,       // a renewal, a release or a health check
     kCall,         // without a stream
     kEventSource,  // a browser's stream
+    kHold,
     kOther,
   };
   uint64_t client = 0;
@@ -30,6 +33,11 @@ struct MemoryClaim {
 
 MemoryClaim::Kind KindOfClaim(const HttpRequest& request,
                               const HttpTarget& target, size_t body_bytes);
+// If the request is a `hold` of a named session, returns the target of a PUT
+// that only renews that session. A refused `hold` must not cost the lease.
+std::optional<std::string> RenewalOfHold(const HttpRequest& request);
+// Whether that PUT has renewed the session or found none.
+bool IsOutcomeOfRenewal(const HttpResponse& response);
 // Whether the call waits for a change. A PUT with `wait` is a renewal if its
 // session has the name. It stops being exempt when it makes such a call.
 bool WaitsForChange(const CallBody& body);
