@@ -101,6 +101,7 @@ struct StatusRequest {
   // and checkpoints omit them, and traces of releases without them replay.
   bool top = false;
   std::string host_report = {};
+  std::string caller_report = {};  // ignored likewise
   bool operator==(const StatusRequest&) const = default;
   template <typename F>
   void Fields(F&& f) const {

@@ -45,6 +45,9 @@ void ToWire(const KeepAliveRequest& in, wire::ClientRequest* out) {
 void ToWire(const StatusRequest& in, wire::ClientRequest* out) {
   out->mutable_status()->set_save_recording(in.save_recording);
   out->mutable_status()->set_top(in.top);
+  if (!in.caller_report.empty()) {
+    out->mutable_status()->set_caller_report(in.caller_report);
+  }
   if (!in.host_report.empty()) {
     out->mutable_status()->set_host_report(in.host_report);
   }
@@ -435,6 +438,7 @@ bool GeneratedDecode(std::string_view bytes, ClientRequest* request) {
       status.save_recording = in.status().save_recording();
       status.top = in.status().top();
       status.host_report = in.status().host_report();
+      status.caller_report = in.status().caller_report();
       if (!in.status().has_fetch()) return true;
       // The audit log has only one action for each request.
       return !status.save_recording &&
