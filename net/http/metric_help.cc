@@ -15,6 +15,7 @@ constexpr MetricHelpEntry kMetricHelp[] = {
      "The CPU time that the process has used, in user and kernel mode."},
     {"process_open_fds", "The number of open file descriptors."},
     {"process_resident_memory_bytes", "The resident memory of the process."},
+    {"process_start_time_seconds", "When the process started, as Unix time."},
     {"raregistry_applied_index",
      "The index of the last Raft log entry that this node has applied."},
     {"raregistry_build_info",

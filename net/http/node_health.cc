@@ -6,8 +6,10 @@
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -123,7 +125,29 @@ void AddResults(std::string_view name, const char* labels,
   }
 }
 
-void AddProcess(Exposition* out) {
+// In microseconds of Unix time. The kernel counts from the boot, as `now` does.
+uint64_t ProcessStartTime(raft::Time now) {
+  constexpr int kStartTimeField = 22;
+  std::string stat;
+  std::getline(std::ifstream("/proc/self/stat"), stat, '\0');
+  // The second field is the program's name, which may contain anything.
+  std::istringstream fields(stat.substr(stat.rfind(')') + 1));
+  std::string skipped;
+  for (int field = 3; field < kStartTimeField; ++field) fields >> skipped;
+  int64_t ticks = 0;
+  fields >> ticks;
+  const int64_t age = now.micros() - ticks * 1'000'000 / sysconf(_SC_CLK_TCK);
+  const int64_t unix_now = std::chrono::system_clock::now().time_since_epoch() /
+                           std::chrono::microseconds(1);
+  return static_cast<uint64_t>(unix_now -
+                               std::clamp<int64_t>(age, 0, unix_now));
+}
+
+void AddProcess(raft::Time now, Exposition* out) {
+  // A value that followed the wall clock's adjustments would look like
+  // restarts.
+  static const uint64_t kStarted = ProcessStartTime(now);
+  out->Add("process_start_time_seconds", "gauge", SecondsText(kStarted));
   rusage usage{};
   getrusage(RUSAGE_SELF, &usage);
   const auto micros = [](const timeval& time) {
@@ -454,7 +478,7 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
                  absl::StrCat("kind=\"", kKinds[i], "\""));
   }
   out.AddTimes("raregistry_leaderless_seconds", leaderless_);
-  AddProcess(&out);
+  AddProcess(now, &out);
   return {.type = "text/plain; version=0.0.4; charset=utf-8",
           .body = out.Take()};
 }

@@ -1,19 +1,44 @@
 #include "net/server/served_replica.h"
 
+#include <chrono>
+
+#include "raregistry/registry/top/top.pb.h"
 #include "registry/protocol/counters.h"
 
 namespace raregistry::net {
+namespace {
+
+void DescribeCertificates(const ServerGates& gates, top::Upkeep* out) {
+  int64_t first_end = INT64_MAX;
+  for (const auto& [listener, tls] : gates.figures()) {
+    if (!tls.current) out->set_files_rejected(true);
+    for (const int64_t end : {tls.own_ends, tls.trusted_ends}) {
+      if (end != 0) first_end = std::min(first_end, end);
+    }
+  }
+  if (first_end == INT64_MAX) return;
+  const int64_t now = std::chrono::system_clock::now().time_since_epoch() /
+                      std::chrono::seconds(1);
+  out->set_certificate_seconds_left(first_end == now ? -1 : first_end - now);
+}
+
+}  // namespace
 
 void ServedReplica::Measure(const TcpTransport* transport,
-                            const DurationHistogram* syncs) {
+                            const DurationHistogram* syncs,
+                            const std::unique_ptr<ServerGates>* gates) {
   const auto address_of = [transport](registry::ConnectionId client) {
     return transport->WhoIs(client).host;
   };
   const auto totals = [syncs] {
     return registry::NodeMeter::Durations{syncs->count(), syncs->sum_us()};
   };
-  top_ = registry::NodeMeter::Create(&replica_->node(), {address_of, totals},
-                                     Now());
+  const auto upkeep = [this, gates](top::Upkeep* out) {
+    out->set_files_rejected(!config_current_);
+    DescribeCertificates(**gates, out);
+  };
+  top_ = registry::NodeMeter::Create(&replica_->node(),
+                                     {address_of, totals, upkeep}, Now());
   replica_->SetMeter(top_.get());
 }
 

@@ -44,7 +44,8 @@ class ServedReplica : public TurnHandler {
     health_ = std::make_unique<HealthMonitor>(&replica->node());
   }
   // Starts the measurements for `registryctl top`. Call this after Serve.
-  void Measure(const TcpTransport* transport, const DurationHistogram* syncs);
+  void Measure(const TcpTransport* transport, const DurationHistogram* syncs,
+               const std::unique_ptr<ServerGates>* gates);
   void StopListening() { listening_ = false; }
   void GuardPeers(TcpTransport* transport, const TlsSettings& settings,
                   const Log& log) {

@@ -12,6 +12,7 @@
 #include "registry/protocol/forwarded.h"
 #include "registry/top/host_reports.h"
 #include "registry/top/hostless_types.h"
+#include "registry/top/upkeep_meter.h"
 
 namespace raregistry::registry {
 namespace {
@@ -108,6 +109,7 @@ top::HostReport FiguresOf(const top::HostReport& report) {
 
 void Redact(const StateMachine& state, top::NodeReport* out) {
   out->set_redacted(true);
+  UpkeepMeter::Redact(out->mutable_upkeep());
   for (top::Host& host : *out->mutable_hosts()) {
     const Revision type =
         state.TypeOf(host.type() + std::string(kActorHostsSuffix));
@@ -200,6 +202,7 @@ class WindowedMeter final : public NodeMeter {
     now_ = now;
     turn_bytes_ = 0;
     const raft::Raft& raft = node_.raft();
+    upkeep_.OnTurnEnd(raft, now);
     sync_.Update(raft.last_index(), raft.stable_index(), now, &timed_syncs_);
     if (raft.role() == raft::Role::kLeader) {
       commit_.Update(raft.last_index(), raft.commit(), now, &current_.commits);
@@ -379,6 +382,8 @@ class WindowedMeter final : public NodeMeter {
     hostless_.AddTo(node_, &out);
     AddClients(&out);
     AddMemory(node_, &out);
+    upkeep_.AddTo(node_, now_, out.mutable_upkeep());
+    if (sources_.upkeep) sources_.upkeep(out.mutable_upkeep());
     return out;
   }
 
@@ -399,6 +404,7 @@ class WindowedMeter final : public NodeMeter {
   std::map<uint8_t, RoundTrips> links_;  // by node number
   HostReports hosts_;
   HostlessTypes hostless_;
+  UpkeepMeter upkeep_{now_};
   EncodedReport detailed_;
   EncodedReport redacted_;
 };

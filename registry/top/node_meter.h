@@ -14,6 +14,10 @@
 #include "registry/replica/replica_meter.h"
 #include "registry/top/http_load.h"
 
+namespace raregistry::top {
+class Upkeep;
+}  // namespace raregistry::top
+
 namespace raregistry::registry {
 
 class NodeMeter : public ReplicaMeter {
@@ -28,6 +32,8 @@ class NodeMeter : public ReplicaMeter {
     // All syncs so far. Without this, the meter times them on the node's
     // thread, where long turns count too.
     std::function<Durations()> syncs = {};
+    // Describes the certificates and the configuration.
+    std::function<void(top::Upkeep*)> upkeep = {};
   };
 
   // `node` outlives the meter. Pass the meter to Replica::SetMeter.

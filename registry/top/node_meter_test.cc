@@ -203,6 +203,25 @@ TEST_F(NodeMeterTest, AFormerLeaderKeepsReportingItsLinks) {
   EXPECT_EQ(report.peers(0).round_trip_micros(), 0u);
 }
 
+TEST_F(NodeMeterTest, ANewLeaderKnowsHowLongAMemberHasBeenAway) {
+  Start(3);
+  EXPECT_EQ(Top().upkeep().absences_size(), 0);
+  const size_t away = (leader + 1) % 3;
+  const size_t heir = (leader + 2) % 3;
+  world->delay_to[away] = Millis(60'000);
+  Pass(12'000);
+  EXPECT_GE(Top().upkeep().absences().at(0).micros(), 12'000'000U);
+  world->replica(leader).HandOver(ReplicaHarness::Id(heir));
+  Pass(1'000);
+  ASSERT_EQ(world->Leader(), heir);
+  leader = heir;
+  const top::Upkeep upkeep = Top(Connect("viewer", 'A')).upkeep();
+  ASSERT_EQ(upkeep.absences_size(), 1);
+  EXPECT_EQ(upkeep.absences(0).node(), away + 1);
+  EXPECT_GE(upkeep.absences(0).micros(), 12'000'000U);
+  EXPECT_EQ(upkeep.leaderless_micros(), 0U);
+}
+
 TEST_F(NodeMeterTest, BoundsTheReportsOfOneTurn) {
   Start();
   top::HostReport host = Sample();

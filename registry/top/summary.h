@@ -4,7 +4,6 @@
 #define RAREGISTRY_REGISTRY_TOP_SUMMARY_H_
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -12,19 +11,11 @@
 
 #include "registry/protocol/protocol.h"
 #include "registry/text/json.h"
+#include "registry/top/figures_text.h"
+#include "registry/top/findings.h"
+#include "registry/top/member_report.h"
 
 namespace raregistry::registry {
-
-struct MemberReport {
-  MemberStatus member;
-  std::optional<StatusReply> status = std::nullopt;
-  bool denied = false;  // The member refused to give its status.
-};
-
-struct TopWarning {
-  std::string_view kind;
-  std::string text;
-};
 
 // The first alternative means that nothing was measured.
 using TopCell = std::variant<std::monostate, uint64_t, std::string>;
@@ -34,6 +25,7 @@ struct TopTable {
   // JSON field names. The suffix of a numeric column is its unit.
   std::vector<std::string_view> columns;
   std::vector<std::vector<TopCell>> rows = {};  // The worst first.
+  uint64_t rows_omitted = 0;
 };
 
 // All text is valid UTF-8 without control characters.
@@ -44,17 +36,14 @@ struct TopSummary {
   TopCell refused_per_second;
   TopCell commit_us;
   std::vector<TopWarning> warnings;  // Causes precede their symptoms.
-  uint64_t warnings_omitted = 0;
-  // Without warnings, a sentence about a client that causes most of the load.
-  std::string note;
+  std::vector<TopWarning> notices;
   std::vector<TopTable> tables;
 };
 
-TopSummary SummarizeTop(const std::vector<MemberReport>& members);
+// `heard` may list every status of the survey, including those of strangers.
+TopSummary SummarizeTop(const std::vector<MemberReport>& members,
+                        const std::vector<StatusReply>& heard = {});
 void WriteTop(const TopSummary& summary, JsonWriter* json);
-
-std::string TopTimeText(uint64_t micros);
-std::string TopSizeText(uint64_t bytes);
 
 }  // namespace raregistry::registry
 

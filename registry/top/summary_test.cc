@@ -1,91 +1,14 @@
 #include "registry/top/summary.h"
 
-#include <array>
 #include <limits>
 
 #include "gtest/gtest.h"
 #include "raregistry/registry/top/top.pb.h"
 #include "registry/protocol/counters.h"
+#include "registry/top/summary_fixture.h"
 
 namespace raregistry::registry {
 namespace {
-
-// Starts as a busy, healthy cluster, in which one client and one key dominate.
-class TopSummaryTest : public testing::Test {
- protected:
-  TopSummaryTest() {
-    for (uint8_t slot = 1; slot <= 3; ++slot) {
-      members.push_back({{.node = {slot, 1}, .client_address = "somewhere:1"},
-                         StatusReply{.node = {slot, 1}, .leader = {1, 1}}});
-      SetSync(slot - 1, 5'000);
-      if (slot == 1) continue;
-      leader.add_peers()->set_node(slot);
-      SetTrip(slot - 2, 300);
-    }
-    leader.set_requests_per_second(50'000);
-    client->set_name("scan@h6");
-    client->set_account("batch");
-    client->set_requests_per_second(49'000);
-    host->set_type("carts");
-    host->set_session(7);
-    host->set_name("bank@h1");
-    load->set_calls_per_second(1'000);
-    key->set_key("a17");
-    key->set_method("Add");
-    key->set_caller("shop@h4");
-    key->set_calls_per_second(900);
-    key->set_handler_micros(20);
-    leader.add_registries()->set_name("blobs");
-    leader.mutable_registries(0)->set_record_bytes(600 << 20);
-  }
-
-  void SetSync(size_t node, uint64_t micros) {
-    reports[node].mutable_sync()->set_mean_micros(micros);
-  }
-  void SetTrip(int peer, uint64_t micros) {
-    leader.mutable_peers(peer)->set_round_trip_micros(micros);
-  }
-  TopSummary Summary() {
-    for (size_t i = 0; i < members.size(); ++i) {
-      if (members[i].status) {
-        members[i].status->top = reports[i].SerializeAsString();
-      }
-    }
-    return SummarizeTop(members);
-  }
-  std::string Warnings() {
-    std::string all;
-    for (const auto& [kind, text] : Summary().warnings) {
-      all += std::string(kind) + ": " + text;
-    }
-    return all;
-  }
-  bool JsonHas(std::string_view part) {
-    JsonWriter json;
-    WriteTop(Summary(), &json);
-    return json.Take().find(part) != std::string::npos;
-  }
-  // The warnings must remain without `cluster`, but the names must not.
-  void Expect(const std::string& warnings) {
-    EXPECT_EQ(Warnings(), warnings);
-    const size_t count = Summary().warnings.size();
-    leader.set_redacted(true);
-    EXPECT_EQ(Summary().warnings.size(), count);
-    for (const char* name :
-         {"@", "batch", "carts", "a17", "Add", "blobs", "somewhere", "10.0"}) {
-      EXPECT_FALSE(JsonHas(name)) << name;
-    }
-    leader.set_redacted(false);
-  }
-
-  std::vector<MemberReport> members;
-  std::array<top::NodeReport, 3> reports;
-  top::NodeReport& leader = reports[0];
-  top::ClientLoad* client = leader.add_clients();
-  top::Host* host = leader.add_hosts();
-  top::HostReport* load = host->mutable_report();
-  top::KeyLoad* key = load->add_keys();
-};
 
 TEST_F(TopSummaryTest, BusyOrDistantClustersAreHealthy) {
   Expect("");
@@ -227,16 +150,17 @@ TEST_F(TopSummaryTest, NoHost) {
 }
 
 TEST_F(TopSummaryTest, NotesAClientThatSendsMostOfManyRequests) {
-  EXPECT_EQ(Summary().note,
-            "The client scan@h6 of the account batch sends 49000 requests/s, "
+  EXPECT_EQ(Notices(),
+            "main_client: The client scan@h6 of the account batch sends 49000 "
+            "requests/s, "
             "98% of all requests.");
   leader.set_redacted(true);
-  EXPECT_TRUE(Summary().note.starts_with("One client sends 49000"));
+  EXPECT_TRUE(Notices().starts_with("main_client: One client sends 49000"));
   client->set_requests_per_second(20'000);
-  EXPECT_EQ(Summary().note, "");
+  EXPECT_EQ(Notices(), "");
   leader.set_requests_per_second(900);
   client->set_requests_per_second(900);
-  EXPECT_EQ(Summary().note, "");
+  EXPECT_EQ(Notices(), "");
 }
 
 TEST_F(TopSummaryTest, HttpRequestsCountOnce) {
@@ -252,7 +176,7 @@ TEST_F(TopSummaryTest, HttpRequestsCountOnce) {
   EXPECT_EQ(summary.tables[0].rows[0][3], TopCell(uint64_t{50'000}));
   EXPECT_EQ(summary.tables[0].rows[1][3], TopCell(uint64_t{24'500}));
   EXPECT_EQ(summary.requests_per_second, TopCell(uint64_t{50'000}));
-  EXPECT_TRUE(summary.note.ends_with("HTTP requests/s, 98% of all requests."));
+  EXPECT_TRUE(Notices().ends_with("HTTP requests/s, 98% of all requests."));
 }
 
 TEST_F(TopSummaryTest, SlowDisk) {
@@ -315,15 +239,15 @@ TEST_F(TopSummaryTest, TheFreshestReportOfAHostWins) {
   EXPECT_EQ(Summary().tables[1].rows.size(), 1U);
 }
 
-TEST_F(TopSummaryTest, WarningsAndRowsAreBoundedAndCausesComeFirst) {
+TEST_F(TopSummaryTest, AllWarningsAppearButRowsAreBounded) {
   for (int i = 0; i < 100; ++i) load->add_keys()->set_hung_micros(9'000'000);
   load->set_refused_per_second(30);
   SetSync(2, 900'000);
   const TopSummary summary = Summary();
-  ASSERT_EQ(summary.warnings.size(), 4U);
-  EXPECT_EQ(summary.warnings.front().kind, "slow_disk");
-  EXPECT_EQ(summary.warnings.back().kind, "host_full");
-  EXPECT_EQ(summary.warnings_omitted, 98U);
+  ASSERT_EQ(summary.warnings.size(), 102U);
+  EXPECT_EQ(summary.warnings.front().kind(), "slow_disk");
+  EXPECT_EQ(summary.warnings.back().kind(), "host_full");
+  EXPECT_EQ(summary.tables[2].rows_omitted, 81U);
   EXPECT_EQ(summary.tables[2].rows.size(), 20U);
 }
 

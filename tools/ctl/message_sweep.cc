@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include "registry/top/status_checks.h"
+
 namespace raregistry::tools::registryctl {
 namespace {
 
@@ -145,15 +147,7 @@ SweepResult RescheduleMessages(MessageAccess* access,
 }
 
 std::string SentInFutureText(uint64_t count, const std::string& shown_type) {
-  if (count == 0) {
-    return "";
-  }
-  return std::to_string(count) +
-         (count == 1 ? " timer or delayed message"
-                     : " timers or delayed messages") +
-         " will run late, because the cluster's clock has gone back; if the "
-         "clock is right now, run `registryctl messages reschedule " +
-         shown_type + "`, with --timer if others are for a fixed date\n";
+  return count == 0 ? "" : registry::LateTimersText(count, shown_type) + "\n";
 }
 
 SweepResult DiscardMessages(MessageAccess* access,

@@ -99,15 +99,11 @@ std::vector<std::string> TopScreen(const registry::TopSummary& summary,
                                    size_t width, size_t height) {
   width = std::clamp<size_t>(width, 10, 100);
   std::vector<std::string> head;
-  for (const auto& [kind, text] : summary.warnings) {
-    AddWrapped("! " + std::string(kind) + ": " + text, width, &head);
+  for (const registry::TopWarning& one : summary.warnings) {
+    AddWrapped("! " + std::string(one.kind()) + ": " + one.text, width, &head);
   }
   if (head.empty()) AddWrapped("No warnings.", width, &head);
-  if (!summary.note.empty()) AddWrapped(summary.note, width, &head);
-  if (summary.warnings_omitted > 0) {
-    AddWrapped(absl::StrCat("  (and ", summary.warnings_omitted, " more)"),
-               width, &head);
-  }
+  for (const auto& one : summary.notices) AddWrapped(one.text, width, &head);
   if (!summary.detailed) {
     AddWrapped(
         "Hosts, keys, clients and registries need the `cluster` permission.",

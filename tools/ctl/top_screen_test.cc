@@ -16,15 +16,16 @@ TEST(TopScreenTest, ShowsUnitsAndMissingValues) {
                                              "NODE  ROUND-TRIP  NAMES  CALLS/S",
                                              "n1    81ms        20KiB  -"};
   EXPECT_EQ(TopScreen(summary, 80, 24), expected);
-  summary.note = "One client is busy.";
-  EXPECT_EQ(TopScreen(summary, 80, 24).at(1), summary.note);
+  summary.notices = {{registry::Condition::kMainClient, "One client is busy."}};
+  EXPECT_EQ(TopScreen(summary, 80, 24).at(1), summary.notices[0].text);
 }
 
 TEST(TopScreenTest, WideCharactersFitEveryWindow) {
   std::string key;
   for (int i = 0; i < 60; ++i) key += "界";
   registry::TopSummary summary;
-  summary.warnings = {{"hot_key", "The key " + key + " is hot."}};
+  summary.warnings = {
+      {registry::Condition::kHotKey, "The key " + key + " is hot."}};
   registry::TopTable table{"keys", {"key", "caller"}};
   table.rows.assign(20, {key, "x" + key + "@h4"});
   summary.tables.assign(4, table);

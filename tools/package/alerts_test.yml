@@ -224,3 +224,24 @@ tests:
         eval_time: 35m
         exp_samples:
           - {labels: '{alertname="RaregistryMessagesFailing", type="broken"}', value: 1}
+
+  # n1 keeps crashing, and misses scrapes. n2 is upgraded and rolled back. "web" is no node.
+  - interval: 1m
+    input_series:
+      - {series: 'raregistry_has_leader{job="a", instance="n2"}', values: "1x30"}
+      - {series: 'raregistry_build_info{job="a", instance="n1"}', values: "1 stale 1 1 stale 1 stale"}
+      - {series: 'raregistry_build_info{job="a", instance="n2"}', values: "1x30"}
+      - {series: 'process_start_time_seconds{job="a", instance="n1"}', values: "1 stale 2 3 stale 4 stale"}
+      - {series: 'process_start_time_seconds{job="a", instance="n2"}', values: "1 2 3x28"}
+      - {series: 'process_start_time_seconds{job="b", instance="web"}', values: "1+1x30"}
+    promql_expr_test:
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 4m
+        exp_samples: []
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 7m
+        exp_samples:
+          - {labels: '{alertname="RaregistryRestarts", instance="n1"}', value: 1}
+      - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
+        eval_time: 25m
+        exp_samples: []

@@ -115,6 +115,13 @@ class Drill {
              std::ranges::all_of(words, std::bind_front(&Contains, warning));
     });
   }
+  void ExpectQuietFor(seconds length) const {
+    for (const auto end = steady_clock::now() + length;
+         steady_clock::now() < end; sleep_for(seconds(1))) {
+      const std::string top = Top();
+      EXPECT_TRUE(IsQuiet(top)) << top;
+    }
+  }
   // A cluster without reports would also be quiet.
   void ExpectRecovery() const {
     ExpectWithin(kTimeToClear, "the recovery", [](const std::string& top) {
@@ -268,6 +275,35 @@ TEST(TopTest, NamesTheRegistryThatFillsTheMemory) {
     drill.program("upload").Kill();
     load.request = "1";
     drill.Call("purge", load);
+  });
+}
+
+TEST(TopTest, ARollingRestartIsHealthy) {
+  RunDrill({}, [](Drill& drill) {
+    for (const std::string& node : {drill.follower(), drill.leader()}) {
+      drill.program(node).Stop();
+      drill.ExpectQuietFor(seconds(6));
+      drill.ExpectWarning("member_away", {node, R"("severity":"notice")"});
+      drill.program(node).Restart();
+      drill.ExpectQuietFor(seconds(6));
+    }
+  });
+}
+
+TEST(TopTest, NamesAMessageThatKeepsFailing) {
+  RunDrill({}, [](Drill& drill) {
+    drill.Start("sender", [] {
+      StopSignals stop;
+      Client cluster;
+      const Actors accounts(cluster, "accounts");
+      const auto id = accounts.SendWithId("elm", "store", "no number");
+      ASSERT_TRUE(id);
+      stop.Wait();
+      EXPECT_EQ(accounts.Cancel("elm", *id).code, Code::kOk);
+    });
+    drill.ExpectQuietFor(seconds(4));
+    drill.ExpectWarning("messages_failing", {"accounts", "stoul"});
+    drill.program("sender").Stop();
   });
 }
 

@@ -59,6 +59,15 @@ groups:
         annotations:
           summary: "The leader has changed more than four times in 15 minutes"
           action: "Check the nodes for slow disk syncs, CPU overload and network problems"
+      - alert: RaregistryRestarts
+        # Other programs export this metric too. An upgrade and its rollback are two restarts.
+        expr: |
+          changes(process_start_time_seconds[15m]) > 2
+          and on (job, instance) last_over_time(raregistry_build_info[15m])
+        labels: {severity: warn}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted at least three times in 15 minutes"
+          action: "Read the node's diagnostic log, and look up the exit code in docs/reference/troubleshooting.md"
       - alert: RaregistryDiskSlow
         expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(raregistry_log_sync_seconds_bucket[5m]))) > 0.1
         for: 5m

@@ -1,12 +1,9 @@
-#include "tools/ctl/cluster_comparison.h"
+#include "registry/top/cluster_comparison.h"
 
 #include <algorithm>
 
-namespace raregistry::tools::registryctl {
+namespace raregistry::registry {
 namespace {
-
-using registry::MemberStatus;
-using registry::StatusReply;
 
 const MemberStatus* ListedMember(const StatusReply& status, raft::NodeId node) {
   const auto found =
@@ -46,4 +43,4 @@ bool InDifferentClusters(const StatusReply& a, const StatusReply& b) {
   return IsUnknownTo(a, b) || IsUnknownTo(b, a);
 }
 
-}  // namespace raregistry::tools::registryctl
+}  // namespace raregistry::registry

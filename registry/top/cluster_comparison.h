@@ -1,18 +1,17 @@
 // Decides from their statuses whether two nodes belong to different clusters.
-#ifndef RAREGISTRY_TOOLS_CTL_CLUSTER_COMPARISON_H_
-#define RAREGISTRY_TOOLS_CTL_CLUSTER_COMPARISON_H_
+#ifndef RAREGISTRY_REGISTRY_TOP_CLUSTER_COMPARISON_H_
+#define RAREGISTRY_REGISTRY_TOP_CLUSTER_COMPARISON_H_
 
 #include "registry/protocol/protocol.h"
 
-namespace raregistry::tools::registryctl {
+namespace raregistry::registry {
 
 // The `cluster` of a status is only the hash of the cluster token, which all
 // restores of a backup share. Nodes with one token are therefore compared by
 // their leaders and members. A node that joins, lags or was removed has an
 // outdated view of its own cluster, and does not count as another one.
-bool InDifferentClusters(const registry::StatusReply& a,
-                         const registry::StatusReply& b);
+bool InDifferentClusters(const StatusReply& a, const StatusReply& b);
 
-}  // namespace raregistry::tools::registryctl
+}  // namespace raregistry::registry
 
-#endif  // RAREGISTRY_TOOLS_CTL_CLUSTER_COMPARISON_H_
+#endif  // RAREGISTRY_REGISTRY_TOP_CLUSTER_COMPARISON_H_

@@ -1,0 +1,25 @@
+// What a viewer has learned about one member of the cluster.
+#ifndef RAREGISTRY_REGISTRY_TOP_MEMBER_REPORT_H_
+#define RAREGISTRY_REGISTRY_TOP_MEMBER_REPORT_H_
+
+#include <cstdint>
+#include <optional>
+
+#include "registry/protocol/protocol.h"
+
+namespace raregistry::registry {
+
+// Whether the viewer asked another node to relay its request to the member.
+// kDeclined means that the other node could not do so.
+enum class Detour : uint8_t { kNone, kRelayed, kDeclined };
+
+struct MemberReport {
+  MemberStatus member;
+  std::optional<StatusReply> status = std::nullopt;
+  bool denied = false;  // The member refused to give its status.
+  Detour detour = Detour::kNone;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_TOP_MEMBER_REPORT_H_

@@ -1,0 +1,175 @@
+#include <string>
+#include <vector>
+
+#include "gtest/gtest.h"
+#include "registry/protocol/counters.h"
+#include "registry/top/status_checks.h"
+#include "registry/top/summary_fixture.h"
+
+namespace raregistry::registry {
+namespace {
+
+class NodeChecksTest : public TopSummaryTest {
+ protected:
+  NodeChecksTest() {
+    leader.clear_clients();  // The main client would be a notice.
+    for (const size_t node : {0, 1, 2}) {
+      Upkeep(node).set_running_micros(3'600'000'000);
+    }
+  }
+
+  top::Upkeep& Upkeep(size_t node) { return *reports[node].mutable_upkeep(); }
+  StatusReply& StatusOf(size_t node) { return *members[node].status; }
+  void StopLastNode(uint64_t micros_ago) {
+    members[2].status.reset();
+    Upkeep(0).clear_absences();
+    top::Absence* absence = Upkeep(0).add_absences();
+    absence->set_node(3);
+    absence->set_micros(micros_ago);
+  }
+  std::vector<TopWarning> SaidByStatus() {
+    EndpointStatuses answers;
+    for (const MemberReport& one : members) {
+      answers.push_back({ToString(one.member.node), &*one.status});
+    }
+    return CheckStatuses(answers);
+  }
+};
+
+TEST_F(NodeChecksTest, ARollingRestartIsOnlyANotice) {
+  const StatusReply restarted = StatusOf(2);
+  AddCounter(&StatusOf(0), counters::kStalled, 1, "n3");
+  StopLastNode(9'000'000);
+  Expect("");
+  EXPECT_EQ(Notices(),
+            "member_away: n3 has just stopped responding, and may be "
+            "restarting.");
+  members[2].status = restarted;
+  StatusOf(2).leader = raft::kNobody;
+  Upkeep(2).set_running_micros(100'000);
+  Expect("");
+  EXPECT_TRUE(Notices().starts_with("member_away: n3 is looking"));
+  StatusOf(2).leader = restarted.leader;
+  Expect("");  // It is catching up.
+  Upkeep(2).set_running_micros(10'000'000);
+  EXPECT_TRUE(Warnings().starts_with("stalled: n3: the leader cannot reach"));
+}
+
+TEST_F(NodeChecksTest, AMemberThatStaysAwayIsUnreachable) {
+  const std::string unreachable =
+      "unreachable: n3 does not respond at somewhere:1.";
+  StopLastNode(10'000'000);
+  Expect(unreachable);
+  // Only its client port is blocked.
+  Upkeep(0).clear_absences();
+  AddCounter(&StatusOf(0), counters::kPeerReached, 1, "n3");
+  Expect(unreachable);
+}
+
+TEST_F(NodeChecksTest, ALeaderOfRelease16AllowsForARestartToo) {
+  members[2].status.reset();
+  leader.clear_upkeep();
+  AddCounter(&StatusOf(0), counters::kPeerReached, 0, "n3");
+  Expect("");
+  AddCounter(&StatusOf(0), counters::kStalled, 1, "n3");
+  Expect("unreachable: n3 does not respond at somewhere:1.");
+}
+
+TEST_F(NodeChecksTest, ATransferIsOnlyANotice) {
+  StatusOf(1).term = raft::Term(2);
+  StatusOf(0).leader = StatusOf(1).leader = StatusOf(2).leader = raft::kNobody;
+  Expect("");
+  EXPECT_EQ(Notices(), "election: The voters are electing a leader.");
+  // One node that keeps restarting cannot hide the outage.
+  for (const size_t node : {0, 1})
+    Upkeep(node).set_leaderless_micros(3'000'000);
+  EXPECT_TRUE(Warnings().starts_with("no_leader")) << Warnings();
+}
+
+TEST_F(NodeChecksTest, ALostMajorityIsNoElection) {
+  members[1].status.reset();
+  StopLastNode(1'000'000);
+  EXPECT_EQ(Summary().warnings.size(), 2U);  // The leader does not know yet.
+  StatusOf(0).leader = raft::kNobody;
+  EXPECT_EQ(Summary().warnings.size(), 3U);
+  EXPECT_EQ(Notices(), "");
+}
+
+TEST_F(NodeChecksTest, TopKnowsWhatStatusKnows) {
+  AddCounter(&StatusOf(0), counters::kClockSkewMs, 3'599'960);
+  AddCounter(&StatusOf(0), counters::kMessagesCautious, 1);
+  AddCounter(&StatusOf(0), counters::kMessagesParked, 2);
+  AddCounter(&StatusOf(0), counters::kMessagesSentInFuture, 1);
+  AddCounter(&StatusOf(0), counters::kFramesRefused, 1, "checksum");
+  AddCounter(&StatusOf(1), counters::kStalled, 1, "n2");
+  StatusOf(0).version_held.push_back({.node = {3, 1}});
+  StatusOf(0).room = StatusOf(2).room = Room::kShort;
+  StatusOf(0).short_of_memory = true;
+  StatusOf(2).state_digest_low = 1;
+  const std::vector<TopWarning> said = SaidByStatus();
+  EXPECT_EQ(said.size(), 10U);
+  for (const TopWarning& one : said) {
+    const std::string kind = std::string(one.kind()) + ": ";
+    const std::string shown =
+        one.severity() == Severity::kNotice ? Notices() : Warnings();
+    EXPECT_NE(shown.find(kind), std::string::npos) << kind << shown;
+    EXPECT_EQ(shown.find_first_of("\n\\"), std::string::npos) << shown;
+  }
+  EXPECT_TRUE(JsonHas(
+      R"({"kind":"clock_skew","text":"The voters' clocks differ by 3600.0 s, )"
+      R"(so timers may run early or late; synchronize the clocks.",)"
+      R"("severity":"warning","remedy":")"));
+  EXPECT_TRUE(
+      JsonHas(R"(],"warnings_omitted":0,"notices":[{"kind":"version_held")"));
+}
+
+TEST_F(NodeChecksTest, DisputedStatesAreCritical) {
+  AddCounter(&StatusOf(1), counters::kStatesDisputed, 1);
+  ASSERT_EQ(Summary().warnings.size(), 1U);
+  EXPECT_EQ(Summary().warnings[0].kind(), "states_differ");
+  EXPECT_EQ(Summary().warnings[0].severity(), Severity::kCritical);
+}
+
+TEST_F(NodeChecksTest, AnEndpointOfAnotherCluster) {
+  std::vector<StatusReply> heard = {StatusOf(0), StatusOf(1)};
+  heard[0].cluster = heard[1].cluster = raft::ClusterId(7);
+  EXPECT_TRUE(SummarizeTop(members, heard).warnings.empty());
+  heard[1].cluster = raft::ClusterId(8);
+  const TopSummary summary = SummarizeTop(members, heard);
+  ASSERT_EQ(summary.warnings.size(), 1U);
+  EXPECT_EQ(summary.warnings[0].kind(), "different_clusters");
+}
+
+TEST_F(NodeChecksTest, MessagesThatNeedAnOperator) {
+  top::MessageTrouble* trouble = Upkeep(0).add_messages();
+  trouble->set_type("carts");
+  trouble->set_failing(30);
+  trouble->set_longest_wait_micros(299'000'000);
+  Expect("");
+  trouble->set_failures(4);
+  trouble->set_error("no a17");
+  trouble->set_parked(1);
+  AddCounter(&StatusOf(0), counters::kMessagesParked, 1);
+  trouble->set_longest_wait_micros(300'000'000);
+  Expect(
+      "messages_parked: 1 message for the type carts is parked after "
+      "repeatedly crashing or losing a host."
+      "messages_failing: A message for the type carts has failed 4 times in a "
+      "row, and 30 await a retry: no a17."
+      "messages_waiting: A due message for the type carts has waited for 5m.");
+}
+
+TEST_F(NodeChecksTest, CertificatesAndRejectedFiles) {
+  Upkeep(0).set_certificate_seconds_left(int64_t{14} * 86'400);
+  Expect("");
+  Upkeep(0).set_certificate_seconds_left(int64_t{3} * 86'400);
+  Upkeep(1).set_certificate_seconds_left(-1);
+  Upkeep(2).set_files_rejected(true);
+  Expect(
+      "certificate_expiry: A certificate of n1 expires in 3d."
+      "certificate_expiry: A certificate of n2 has expired."
+      "files_rejected: n3 has rejected its new configuration or certificates.");
+}
+
+}  // namespace
+}  // namespace raregistry::registry
