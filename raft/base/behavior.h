@@ -129,6 +129,8 @@ class Behavior {
   // A leader denies the commands of accounts before they enter the Raft log,
   // and not only those of `anonymous`.
   bool denies_accounts_early() const { return release_ >= Release::k1_7; }
+  // A node passes a status request on to the member that the request names.
+  bool relays_statuses() const { return release_ >= Release::k1_7; }
 
  private:
   Release release_ = kCurrentRelease;

@@ -102,6 +102,9 @@ struct StatusRequest {
   bool top = false;
   std::string host_report = {};
   std::string caller_report = {};  // ignored likewise
+  // Asks the replica to relay the request to another member. The core ignores
+  // this too. It excludes `save_recording` and `fetch`.
+  raft::NodeId member = {};
   bool operator==(const StatusRequest&) const = default;
   template <typename F>
   void Fields(F&& f) const {

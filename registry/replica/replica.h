@@ -191,6 +191,9 @@ class Replica : public TransportHandler, private ReplicaCore {
   }
   const raft::Raft& consensus() const override { return node_.raft(); }
   raft::Version version() const override { return node_.state().version(); }
+  bool Allows(ConnectionId client, const Need& need) const override {
+    return node_.Allows(client, need);
+  }
   void Remembered() override;
   void StepNode(const Event& event);
   void Found();

@@ -311,7 +311,7 @@ class ReplicaConnections {
   bool HasOtherOwner(const Peer& peer) const;
   bool IsAssignedToOtherDisk(const raft::Hello& hello) const;
 
-  // replica_forwarding.cc: clients that cannot reach the leader.
+  // replica_forwarding.cc: clients that cannot reach another member.
   bool CanTunnelTo(const Peer* peer) const;
   raft::Term ForwardingOffer();
   bool IsQueueFullerThan(const Peer& peer, size_t quarters);
@@ -320,6 +320,7 @@ class ReplicaConnections {
   Tunnel& TunnelTo(const Peer& peer);
   bool Forward(ConnectionId id, const ClientRequest& request,
                std::string_view bytes);
+  bool RelayStatus(ConnectionId id, const ClientRequest& request);
   void StopForwarding(ConnectionId id);
   void OnForwarded(ConnectionId id, const Peer& peer, std::string_view payload);
   void OnRemoteClient(const Peer& peer, Forwarded message);

@@ -11,6 +11,7 @@
 #include "raft/io/message.h"
 #include "raft/raft.h"
 #include "registry/node/node_io.h"
+#include "registry/protocol/rights.h"
 
 namespace raregistry::registry {
 
@@ -33,6 +34,8 @@ class ReplicaCore {
   virtual const raft::Raft& consensus() const = 0;
   // The cluster version that is applied.
   virtual raft::Version version() const = 0;
+  // See Node::Allows.
+  virtual bool Allows(ConnectionId client, const Need& need) const = 0;
   // The record that was passed to ReplicaDisk::Remember is durable.
   virtual void Remembered() = 0;
   // Any Step may halt the replica.

@@ -9,11 +9,15 @@
 // A client relies on a connection to lose nothing while it is open. Whenever a
 // forwarded message may have been lost, the follower therefore closes the
 // client's connection, and the client retries.
+//
+// Any node relays a status request to any other member in the same way, for a
+// viewer that reaches only one node (registry/top/FORMAT.md).
 #include <algorithm>
 #include <string>
 #include <utility>
 #include <variant>
 
+#include "registry/protocol/rules.h"
 #include "registry/replica/replica_connections.h"
 #include "registry/wire/protocol_codec.h"
 
@@ -119,6 +123,32 @@ bool ReplicaConnections::Forward(ConnectionId id, const ClientRequest& request,
   ++counters_.requests_forwarded;
   QueueForwarded(leader.node,
                  {Forwarded::Kind::kRequest, id, std::string(bytes)});
+  return true;
+}
+
+// Returns false if this node responds with its own status, or denies it. A
+// response is much larger than its request, so each connection gets only one
+// from each member.
+bool ReplicaConnections::RelayStatus(ConnectionId id,
+                                     const ClientRequest& request) {
+  const auto* status = std::get_if<StatusRequest>(&request.body);
+  if (status == nullptr || !options_->behavior.relays_statuses()) {
+    return false;
+  }
+  const Peer* peer = FindPeer(status->member);
+  // The member checks the credentials too, but its accounts may be outdated.
+  if (!CanTunnelTo(peer) || peer->guest ||
+      !replica_->Allows(id, RulesOf(*status).permission.need()) ||
+      IsQueueFullerThan(*peer, 1) || !TunnelTo(*peer).local.insert(id).second) {
+    return false;
+  }
+  QueueForwarded(peer->node, {.kind = Forwarded::Kind::kOpen,
+                              .client = id,
+                              .caller = connections_.at(id).caller});
+  QueueForwarded(
+      peer->node,
+      {Forwarded::Kind::kRequest, id,
+       EncodeClientRequest({request.id, StatusRequest{.top = status->top}})});
   return true;
 }
 

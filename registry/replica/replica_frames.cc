@@ -174,6 +174,7 @@ void ReplicaConnections::OnFrame(ConnectionId id, Connection* connection,
       return Refuse(id, raft::FrameError::kUndecodable);
     }
     if (meter_) meter_->OnRequest(&received);
+    if (RelayStatus(id, received.request)) return;
     if (received.request.forward_term == raft::Term() ||
         !Forward(id, received.request, frame.payload)) {
       holders_.OnRequest(received,

@@ -19,6 +19,17 @@ namespace {
 
 // ---------------------------------------------------------------- requests
 
+void ToWire(raft::NodeId in, wire::Member* out) {
+  out->set_slot(in.slot);
+  out->set_incarnation(in.incarnation);
+}
+bool FromWire(const wire::Member& in, raft::NodeId* out) {
+  if (in.slot() > UINT8_MAX) return false;
+  out->slot = static_cast<uint8_t>(in.slot());
+  out->incarnation = in.incarnation();
+  return true;
+}
+
 void ToWire(const CommandRequest& in, wire::ClientRequest* out) {
   out->set_command(in.command.data(), in.command.size());
 }
@@ -51,18 +62,10 @@ void ToWire(const StatusRequest& in, wire::ClientRequest* out) {
   if (!in.host_report.empty()) {
     out->mutable_status()->set_host_report(in.host_report);
   }
+  if (in.member.valid()) {
+    ToWire(in.member, out->mutable_status()->mutable_member());
+  }
   if (in.fetch) ToWire(*in.fetch, out->mutable_status()->mutable_fetch());
-}
-
-void ToWire(raft::NodeId in, wire::Member* out) {
-  out->set_slot(in.slot);
-  out->set_incarnation(in.incarnation);
-}
-bool FromWire(const wire::Member& in, raft::NodeId* out) {
-  if (in.slot() > UINT8_MAX) return false;
-  out->slot = static_cast<uint8_t>(in.slot());
-  out->incarnation = in.incarnation();
-  return true;
 }
 
 void ToWire(const TransferRequest& in, wire::ClientRequest* out) {
@@ -439,6 +442,10 @@ bool GeneratedDecode(std::string_view bytes, ClientRequest* request) {
       status.top = in.status().top();
       status.host_report = in.status().host_report();
       status.caller_report = in.status().caller_report();
+      if (in.status().has_member()) {
+        return !status.save_recording && !in.status().has_fetch() &&
+               FromWire(in.status().member(), &status.member);
+      }
       if (!in.status().has_fetch()) return true;
       // The audit log has only one action for each request.
       return !status.save_recording &&

@@ -6,6 +6,7 @@
 
 #include "gtest/gtest.h"
 #include "registry/client/client.h"
+#include "registry/replica/replay.h"
 #include "registry/replica/testing/replica_harness.h"
 
 namespace raregistry::registry {
@@ -47,6 +48,11 @@ class ForwardingTest : public testing::Test {
     return std::get<CommandReply>(
                Ask(ReplicaHarness::Encoded({.operation = open})).body)
         .session;
+  }
+  // The node whose status the client gets when it asks for member `i`.
+  raft::NodeId RelayedStatusOf(size_t i) {
+    const StatusRequest request{.member = ReplicaHarness::Id(i)};
+    return cluster.Ask<StatusReply>(client, request).node;
   }
 
   ReplicaHarness cluster{3};
@@ -164,6 +170,61 @@ TEST_F(ForwardingTest, AStalledFollowerSendsWatchersAwayOrForwardsThem) {
   cluster.Run(raft::Millis(500));
   EXPECT_EQ(cluster.Counter(leader, "watchers"), 0U);
   EXPECT_TRUE(cluster.replica(leader).node().raft().StalledMembers().empty());
+}
+
+TEST_F(ForwardingTest, ANodeRelaysEachStatusOnceWithoutALeaderAndReplays) {
+  for (size_t i = 0; i < 3; ++i) cluster.TraceFrom(i);
+  cluster.describe_host = [](StatusReply* status) {
+    status->top = std::string(128 << 10, 'x');
+  };
+  Start();
+  const size_t other = (leader + 2) % 3;
+  EXPECT_EQ(RelayedStatusOf(leader), ReplicaHarness::Id(leader));
+  for (const size_t declined : {leader, follower, size_t{7}}) {
+    EXPECT_EQ(RelayedStatusOf(declined), ReplicaHarness::Id(follower));
+  }
+  cluster.Kill(leader);
+  cluster.Settle();
+  client = cluster.Client(follower);
+  EXPECT_EQ(RelayedStatusOf(other), ReplicaHarness::Id(other));
+  EXPECT_EQ(RelayedStatusOf(leader), ReplicaHarness::Id(follower));
+  for (size_t i = 0; i < 3; ++i) {
+    const auto report = ReplayTrace(cluster.trace(i).file);
+    ASSERT_TRUE(report.ok()) << report.status();
+    EXPECT_FALSE(report->mismatch.has_value()) << report->mismatch->what;
+  }
+}
+
+TEST_F(ForwardingTest, ARelayedStatusNeedsTheClientsOwnCredentials) {
+  Start();
+  const std::string hash(kSecretHashBytes, 'A');
+  cluster.replica(leader).SetAdminSecret(hash);
+  cluster.Run(raft::Millis(100));
+  client = cluster.Dial(follower, Listener::kClient);
+  cluster.Write(client, ReplicaHarness::HelloFrame({.secret_sha256 = hash}));
+  // The third member misses that `anonymous` loses its permissions.
+  const size_t other = (leader + 2) % 3;
+  cluster.delay_to[other] = raft::Millis(60'000);
+  ASSERT_EQ(Do(Open(), ChangeAccount{"anonymous", AllowAccount{}}), Error::kOk);
+  cluster.Run(raft::Millis(200));
+  client = cluster.Client(follower);
+  EXPECT_EQ(
+      ErrorOf(Ask(StatusRequest{.member = ReplicaHarness::Id(other)}).body),
+      Error::kPermissionDenied);
+  client = cluster.Dial(follower, Listener::kClient);
+  cluster.Write(client, ReplicaHarness::HelloFrame({.secret_sha256 = hash}));
+  EXPECT_EQ(RelayedStatusOf(leader), ReplicaHarness::Id(leader));
+}
+
+TEST_F(ForwardingTest, Release16RelaysNoStatus) {
+  for (size_t i = 0; i < 3; ++i) {
+    ReplicaOptions options = cluster.Options(i);
+    options.behavior = raft::Behavior(raft::Release::k1_6);
+    ASSERT_TRUE(cluster.Boot(i, options).ok());
+  }
+  leader = cluster.Leader();
+  client = cluster.Client(leader);
+  EXPECT_EQ(RelayedStatusOf((leader + 1) % 3), ReplicaHarness::Id(leader));
 }
 
 }  // namespace
