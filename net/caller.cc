@@ -38,22 +38,28 @@ std::shared_ptr<Gate> GateForRelayedCalls(const std::string& directory) {
   return GateForCalls(directory, {}, CallRole::kRelay);
 }
 
-void AddTlsFailure(const TlsGate* gate, registry::MessageDone* done) {
-  if (gate == nullptr || done->error != registry::Error::kUnavailable) return;
+bool AddTlsFailure(const TlsGate* gate, registry::MessageDone* done) {
+  if (gate == nullptr || done->error != registry::Error::kUnavailable) {
+    return false;
+  }
   for (const std::string_view prefix :
        {registry::kServerUnreachable, registry::kHostUnreachable}) {
     if (!done->text.starts_with(prefix)) continue;
     const std::string failure =
         gate->RecentFailureAt(done->text.substr(prefix.size()));
-    if (!failure.empty()) done->text += " (last TLS failure: " + failure + ")";
+    if (failure.empty()) break;
+    done->text += " (last TLS failure: " + failure + ")";
+    return true;
   }
+  return false;
 }
 
 Caller::Caller(EventLoop* loop, registry::ClientOptions options,
                const Gates& gates, std::function<std::string()> secret)
     : programs_(gates.programs),
       transport_(loop, {.gates = gates, .secret = std::move(secret)}),
-      link_({WithEntropy(std::move(options)), {}}, &transport_, Now(),
+      link_({WithEntropy(std::move(options)), {}, {.reports = true}},
+            &transport_, Now(),
             [this](registry::ProgramEffect effect) {
               OnEffect(std::move(effect));
             }),
@@ -74,7 +80,8 @@ void Caller::Call(CallTarget target, std::string message,
                              .deadline = Now() + timeout,
                              .method = std::move(target.method),
                              .relayed = target.relayed,
-                             .host_crashes_max = target.host_crashes_max});
+                             .host_crashes_max = target.host_crashes_max,
+                             .denied = target.denied});
   transport_.Wake();
 }
 
@@ -116,7 +123,9 @@ void Caller::OnEffect(registry::ProgramEffect effect) {
   const auto call = calls_.extract(done->message);
   CHECK(!call.empty());
   if (!call.mapped().to_actor) SimplifyError(done);
-  AddTlsFailure(dynamic_cast<const TlsGate*>(programs_.get()), done);
+  if (AddTlsFailure(dynamic_cast<const TlsGate*>(programs_.get()), done)) {
+    link_.Do(registry::FailureExplained{done->text});
+  }
   call.mapped().done(*done);
 }
 

@@ -29,8 +29,8 @@ class TlsGate;
 std::shared_ptr<Gate> GateForRelayedCalls(const std::string& directory);
 
 // If `done` reports an unreachable server, appends the last TLS failure of
-// `gate` at that address. `gate` may be null.
-void AddTlsFailure(const TlsGate* gate, registry::MessageDone* done);
+// `gate` at that address. `gate` may be null. Returns whether it did.
+bool AddTlsFailure(const TlsGate* gate, registry::MessageDone* done);
 
 // A server, or with `method` the actor `key` of the type `registry`.
 struct CallTarget {
@@ -39,6 +39,7 @@ struct CallTarget {
   std::optional<std::string> method;
   std::optional<registry::RelayedCall> relayed = std::nullopt;
   std::optional<uint64_t> host_crashes_max = std::nullopt;
+  bool denied = false;  // see registry::StartMessage
 };
 
 // The first actor call without `relayed` opens a session for the receipts.

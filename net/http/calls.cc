@@ -168,6 +168,9 @@ void HttpCalls::Call(HttpCall call, Respond respond) {
   ++unfinished_;
   if (stopping_) return Finish(*running, RefusalWhileStopping());
   Authorize(*running, [this, running](const registry::MessageDone& verdict) {
+    if (verdict.error == registry::Error::kPermissionDenied) {
+      clients_->CountDenial(running->secret, running->target);
+    }
     if (verdict.error != registry::Error::kOk) return Finish(*running, verdict);
     const auto& identity = running->identity;
     if (!identity.has_value()) return Send(running);

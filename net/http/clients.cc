@@ -102,6 +102,15 @@ void HttpClients::SendNow(Message message) {
   });
 }
 
+// A wrong secret is not worth a Caller.
+void HttpClients::CountDenial(const std::string& secret, CallTarget target) {
+  if (!secret.empty() && !IsVerified(Sha256(secret))) return;
+  target.denied = true;
+  Send({.secret = secret,
+        .target = std::move(target),
+        .done = [](const registry::MessageDone&) {}});
+}
+
 void HttpClients::Subscribe(std::string secret, registry::Subscribe subscribe) {
   const registry::SubscriptionId id = subscribe.subscription;
   subscriptions_[id] = {std::move(secret), std::move(subscribe)};

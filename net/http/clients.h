@@ -48,6 +48,8 @@ class HttpClients {
     Caller::Done done;
   };
   void Send(Message message) { messages_.push_back(std::move(message)); }
+  // Counts a call that the front has denied, for `registryctl top`.
+  void CountDenial(const std::string& secret, CallTarget target);
   // See Caller::Subscribe.
   void SetSubscriber(Caller::Each each) { each_ = std::move(each); }
   void Subscribe(std::string secret, registry::Subscribe subscribe);

@@ -337,7 +337,9 @@ void Background::Call(registry::StartMessage start,
 }
 
 void Background::On(registry::MessageDone done) {
-  net::AddTlsFailure(programs_.get(), &done);
+  if (net::AddTlsFailure(programs_.get(), &done)) {
+    link_.Do(registry::FailureExplained{done.text});
+  }
   const auto found = messages_.find(done.message);
   found->second.place.Release();
   done_.emplace_back(std::move(found->second.told), std::move(done));

@@ -85,6 +85,7 @@ uint64_t ActorCalls::Add(StartMessage&& start, SharedText shared_text,
   const std::string& text = shared_text == nullptr ? start.text : *shared_text;
   std::string method = std::move(start.method).value_or("");
   std::optional<Failure> problem = CheckActorCall(start, method, text);
+  if (start.denied) problem = Failure{Error::kPermissionDenied};
   if (!problem && start.deadline <= env->now) {
     problem = Failure{.detail = "the timeout passed before the call was sent"};
   }
@@ -102,6 +103,8 @@ uint64_t ActorCalls::Add(StartMessage&& start, SharedText shared_text,
         problem->error == Error::kUnavailable) {
       problem->error = Error::kOutcomeUnknown;
     }
+    Meter({start.registry, start.key, method}, problem->error, problem->detail,
+          /*threw=*/false, *env);
     Report({start.message, problem->error, problem->detail}, {}, env);
     return 0;
   }
@@ -310,6 +313,7 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
         calls_.at(attempt.call).relayed_for == SessionId()) {
       CheckSession(env);
     }
+    calls_.at(attempt.call).threw = true;
     Finish(attempt.call, Error::kOutcomeUnknown, std::move(text), env);
   }
   Pump(attempt.route, env);
@@ -365,6 +369,7 @@ void ActorCalls::Finish(uint64_t number, Error error, std::string text,
   }
   deadlines_.erase({call.deadline, number});
   bytes_ -= call.request().size();
+  Meter({route.type, route.key, call.method}, error, text, call.threw, *env);
   Report({call.message, error, std::move(text), from_handler}, call.crashes,
          env);
   spare_calls_.Keep(std::move(node));

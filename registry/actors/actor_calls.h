@@ -24,6 +24,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -108,6 +109,7 @@ class ActorCalls {
   raft::Time NextDeadline() const;
   size_t size() const { return calls_.size(); }
   size_t entries() const;
+  const CallMeter& meter() const { return meter_; }  // ignores polls
 
  private:
   // Calls are numbered in the order of their starts.
@@ -126,6 +128,7 @@ class ActorCalls {
     uint32_t slot = 0;
     uint64_t attempt = 0;   // 0: none is outstanding
     bool in_doubt = false;  // an attempt has ended with an unknown result
+    bool threw = false;     // its outcome is unknown, but its host has replied
     SessionId relayed_for;  // if set, that session owns the slot and sequence
     Crashes crashes;
     uint64_t crashes_max = 0;
@@ -192,6 +195,12 @@ class ActorCalls {
   };
 
   bool polls() const { return links_.channel() == ActorChannel::kPolls; }
+  void Meter(const CallMeter::Target& target, Error error,
+             std::string_view text, bool threw, const Env& env) {
+    if (polls()) return;
+    meter_.Note(target, {error, text, threw || error == Error::kInvalid},
+                env.now);
+  }
 
   // actor_calls.cc: calls and their attempts.
   // Returns the call's number, or 0 if the call has failed.
@@ -273,6 +282,7 @@ class ActorCalls {
   std::map<uint64_t, LinkCheck> link_checks_;
   bool checks_session_ = false;
   HostLinks links_;
+  CallMeter meter_;
   std::vector<PollResult> poll_results_;
 };
 

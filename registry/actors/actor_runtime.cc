@@ -357,6 +357,10 @@ bool ActorRuntime::hosting() const {
 
 bool ActorRuntime::calling() const { return parts_->calls.size() > 0; }
 
+const CallMeter& ActorRuntime::call_meter() const {
+  return parts_->calls.meter();
+}
+
 bool ActorRuntime::subscribed() const {
   return parts_->subscriptions.size() > 0;
 }

@@ -127,6 +127,7 @@ class ActorRuntime {
   bool hosting() const;
   bool calling() const;
   bool subscribed() const;
+  const CallMeter& call_meter() const;
   // Is empty once the host has drained.
   std::vector<MethodCounts> CountsOf(ActorHostId host) const;
   // The session of the activation with this token, if it is in this program.

@@ -83,7 +83,9 @@ struct ActorsOptions {
   // and the requests in flight.
   size_t batch_items = SIZE_MAX;
   size_t batch_bytes = SIZE_MAX;  // likewise, the responses of one batch
-  bool reports = false;  // hosts report their load for `registryctl top`
+  // For `registryctl top`, hosts report their load, and the program reports
+  // calls to actors or servers that keep failing.
+  bool reports = false;
 };
 
 // ------------------------------------------------- events of the application

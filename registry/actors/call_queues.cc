@@ -411,8 +411,12 @@ void CallQueues::Answer(HostedActor actor, Requests* list,
     const raft::Duration took = request->result.took;
     const raft::Time without_wait =
         request->arrived + took + actor.type->load.commit_time();
+    Error error = Error::kOk;  // as the caller reports it
+    if (outcome == CallOutcome::kRejected) error = Error::kInvalid;
+    if (outcome == CallOutcome::kFailed) error = Error::kOutcomeUnknown;
     actor.type->meter.NoteRun(request->Metered(actor), took,
-                              env->now - without_wait, *env);
+                              env->now - without_wait, *env,
+                              {error, text, /*of_application=*/true});
   }
   env->Answer(request->ticket, outcome, std::move(text));
   const Request ended = std::move(*request);  // frees its payloads

@@ -94,7 +94,8 @@ class CallQueues {
     HostMeter::Call Metered(HostedActor actor) const {
       const bool polls = ticket.connection == Env::kOwnConnection;
       return {actor->key, call.method,
-              polls ? HostMeter::kSubscriptions : call.session};
+              polls ? HostMeter::kSubscriptions
+                    : CallSource::Program(call.session.value())};
     }
   };
   using Requests = std::list<Request>;

@@ -475,9 +475,7 @@ void Deliveries::NoteResults(HostedActor actor, const Context& context) {
                    ", which will be retried)";
     }
     load.NoteMessage(load.FindMethod(message.method), noted, latency);
-    actor.type->meter.NoteRun(
-        {actor->key, message.method, HostMeter::kMessages}, result.took,
-        /*waited=*/{}, context.env);
+    actor.type->meter.NoteMessage(actor->key, message, result, context.env);
     actor.type->condition.ReportResult(actor->key, message.method, noted,
                                        &context.env);
   }

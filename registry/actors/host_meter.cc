@@ -22,6 +22,15 @@ constexpr uint64_t kTroubleMicros = 250'000;
 constexpr size_t kHungRowsMax = 4;
 constexpr size_t kSlowRowsMax = 3;
 constexpr size_t kBusyRowsMax = 5;
+constexpr size_t kJobRowsMax = 2;
+constexpr size_t kFailingRowsMax = 1;
+// A slow message matters only if messages wait this long, or calls wait for it.
+constexpr raft::Duration kTroubleMessageWait = raft::Millis(5'000);
+constexpr raft::Duration kUsualJobMemory = raft::Millis(600'000);
+constexpr size_t kUsualJobsMax = 16;
+// Refusals last if they continue for this long, without a gap as long. One call
+// is refused repeatedly until its timeout, which is 5 s by default.
+constexpr raft::Duration kLastingRefusals = raft::Millis(6'000);
 
 // Dividing by a power of two is exact, and so the same on every machine.
 float RateIn(raft::Duration window, uint64_t count) {
@@ -30,19 +39,70 @@ float RateIn(raft::Duration window, uint64_t count) {
   return static_cast<float>(scaled) / 256;
 }
 
+uint64_t MeanWait(const Ranking::Row& row) {
+  return row.times.wait_micros / std::max<uint64_t>(row.times.runs, 1);
+}
+
+top::KeyLoad LoadOfKey(const Ranking::Row& row, raft::Duration window) {
+  top::KeyLoad key;
+  key.set_key(row.key);
+  key.set_method(row.label);
+  key.set_calls_per_second(RateIn(window, row.count));
+  key.set_handler_micros(row.times.run_micros /
+                         std::max<uint64_t>(row.times.runs, 1));
+  key.set_wait_micros(MeanWait(row));
+  key.set_caller_session(row.caller);
+  return key;
+}
+
 void AddKeyRow(const Ranking::Row& row, raft::Duration window,
                top::HostReport* report) {
-  const uint64_t runs = std::max<uint64_t>(row.times.runs, 1);
-  top::KeyLoad* key = report->add_keys();
-  key->set_key(row.key);
-  key->set_method(row.label);
-  key->set_calls_per_second(RateIn(window, row.count));
-  key->set_handler_micros(row.times.run_micros / runs);
-  key->set_wait_micros(row.times.wait_micros / runs);
-  key->set_caller_session(row.caller);
-  if (std::max(key->handler_micros(), key->wait_micros()) >= kTroubleMicros) {
+  const top::KeyLoad& key = *report->add_keys() = LoadOfKey(row, window);
+  if (std::max(key.handler_micros(), key.wait_micros()) >= kTroubleMicros) {
     report->set_troubled(true);
   }
+}
+
+// The wait of a slow message's row is that of the calls to its key. A
+// subscription may just follow the job.
+void AddJobRows(const std::vector<Ranking::Row>& jobs,
+                const std::vector<Ranking::Row>& busy, raft::Duration window,
+                top::HostReport* report) {
+  for (const Ranking::Row& job : jobs) {
+    top::KeyLoad& key = *report->add_keys() = LoadOfKey(job, window);
+    key.set_message_wait_micros(key.wait_micros());
+    const auto calls = std::ranges::find(busy, job.key, &Ranking::Row::key);
+    const bool called =
+        calls != busy.end() &&
+        CallSource::FromWire(calls->caller) != HostMeter::kSubscriptions;
+    key.set_wait_micros(called ? MeanWait(*calls) : 0);
+    if (std::cmp_greater_equal(key.message_wait_micros(),
+                               kTroubleMessageWait.value())) {
+      report->set_troubled(true);
+    }
+  }
+}
+
+void AddFailingRows(const CallMeter& failures, raft::Time now,
+                    top::HostReport* report) {
+  std::vector<top::FailingCalls> methods;
+  failures.AddTo(now, &methods);
+  CallMeter::KeepWorst(kFailingRowsMax, &methods);
+  for (top::FailingCalls& calls : methods) {
+    calls.clear_key();
+    *report->add_failing() = std::move(calls);
+    report->set_troubled(true);
+  }
+}
+
+void RankRun(const HostMeter::Call& call, uint64_t weight, raft::Duration took,
+             raft::Duration waited, Ranking* ranking) {
+  Ranking::Times* times =
+      ranking->Add(call.key, weight, call.method, call.caller.ToWire());
+  if (times == nullptr) return;
+  ++times->runs;
+  times->run_micros += took.value();
+  times->wait_micros += std::max<int64_t>(waited.value(), 0);
 }
 
 // A key and method that are in both rankings get one row. A few slow runs among
@@ -94,20 +154,69 @@ raft::Duration IntervalAfter(const top::HostReport& report, size_t hosts) {
 
 }  // namespace
 
-void HostMeter::NoteRun(const Call& call, raft::Duration took,
-                        raft::Duration waited, const Env& env) {
-  if (!env.options.reports) return;
+void HostMeter::Count(CallSource caller, bool failed) {
   ++calls_;
-  const auto rank = [&](Ranking& ranking, uint64_t weight) {
-    Ranking::Times* times =
-        ranking.Add(call.key, weight, call.method, call.caller.value());
-    if (times == nullptr) return;
-    ++times->runs;
-    times->run_micros += took.value();
-    times->wait_micros += std::max<int64_t>(waited.value(), 0);
-  };
-  rank(busy_, 1);
-  if (took >= kRankedAsSlow) rank(slow_, took.value());
+  if (failed) ++failed_;
+  if (caller_votes_ == 0) caller_ = caller;
+  caller_votes_ = caller == caller_ ? caller_votes_ + 1 : caller_votes_ - 1;
+}
+
+void HostMeter::NoteRun(const Call& call, raft::Duration took,
+                        raft::Duration waited, const Env& env,
+                        const CallMeter::Result& result) {
+  if (!env.options.reports) return;
+  Count(call.caller, result.error != Error::kOk);
+  RankRun(call, 1, took, waited, &busy_);
+  if (took >= kRankedAsSlow) RankRun(call, took.value(), took, waited, &slow_);
+  // An exception is one of a subscription's ordinary responses.
+  if (call.caller == kSubscriptions) return;
+  failures_.Note({"", call.key, call.method}, result, env.now);
+}
+
+// The nodes know which messages keep failing.
+void HostMeter::NoteMessage(std::string_view key, const ActorMessage& message,
+                            const ActorResult& result, const Env& env) {
+  if (!env.options.reports) return;
+  const Call call{key, message.method, kMessages};
+  Count(kMessages, result.failed());
+  const raft::Duration took = result.took;
+  if (took < kRankedAsSlow) return RankRun(call, 1, took, {}, &busy_);
+  raft::Duration waited;
+  if (env.clock_offset != raft::Duration(0)) {
+    waited = std::max(raft::Duration(0), (env.now + env.clock_offset) -
+                                             (message.waits_since() + took));
+  }
+  RankRun(call, took.value() + waited.value(), took, waited, &jobs_);
+  if (result.ok() && 2 * took.value() > env.options.hung_after.value()) {
+    NoteJob(message.method, took, waited >= kTroubleMessageWait, env.now);
+  }
+}
+
+void HostMeter::NoteJob(const std::string& method, raft::Duration took,
+                        bool delayed, raft::Time now) {
+  std::erase_if(usual_jobs_, [&](const auto& job) {
+    return job.second.until <= now || (delayed && job.first == method);
+  });
+  if (delayed ||
+      (usual_jobs_.size() == kUsualJobsMax && !usual_jobs_.contains(method))) {
+    return;
+  }
+  // One outlier is forgotten, because much shorter runs do not renew it.
+  UsualJob& usual = usual_jobs_[method];
+  if (2 * took.value() < usual.took.value()) return;
+  usual = {std::max(usual.took, took), now + kUsualJobMemory};
+}
+
+std::vector<HostCondition::Handler> HostMeter::HungOf(
+    const HostCondition& condition, raft::Time now) const {
+  std::vector<HostCondition::Handler> hung = condition.hung();
+  if (condition.stuck()) return hung;
+  std::erase_if(hung, [&](const HostCondition::Handler& one) {
+    const auto usual = usual_jobs_.find(one.running.method);
+    return usual != usual_jobs_.end() && now < usual->second.until &&
+           (now - one.running.since).value() < 2 * usual->second.took.value();
+  });
+  return hung;
 }
 
 void HostMeter::NoteRefused(const Call& call, std::string_view cause,
@@ -115,7 +224,11 @@ void HostMeter::NoteRefused(const Call& call, std::string_view cause,
   if (!env.options.reports) return;
   ++calls_;
   ++refused_;
-  busy_.Add(call.key, 1, call.method, call.caller.value());
+  if (!last_refusal_ || env.now - *last_refusal_ >= kLastingRefusals) {
+    first_refusal_ = env.now;
+  }
+  last_refusal_ = env.now;
+  busy_.Add(call.key, 1, call.method, call.caller.ToWire());
   causes_.Add(cause.substr(0, cause.find(" (see ")));  // Advice would not fit.
 }
 
@@ -128,13 +241,27 @@ std::string HostMeter::TakeReport(const std::string& type,
   top::HostReport report;
   report.set_type(type);
   report.set_session(route.session.value());
+  begun_ = begun_.value_or(now);
+  report.set_uptime_micros(std::max<int64_t>((now - *begun_).value(), 1));
   report.set_troubled(refused_ > 0);
+  const bool lasting =
+      refused_ > 0 && last_refusal_ >= first_refusal_ + kLastingRefusals;
+  report.set_refusals(lasting ? top::HostReport::LASTING
+                              : top::HostReport::BRIEF);
+  // Among equal callers, the vote ends with an arbitrary one barely ahead.
+  if (std::exchange(caller_votes_, 0) > (calls_ - refused_) / 10) {
+    report.set_caller_session(caller_.ToWire());
+  }
   report.set_calls_per_second(RateIn(window, std::exchange(calls_, 0)));
   report.set_refused_per_second(RateIn(window, std::exchange(refused_, 0)));
+  report.set_failed_per_second(RateIn(window, std::exchange(failed_, 0)));
   for (const auto& cause : causes_.Top(1)) report.set_refusal_cause(cause.key);
-  AddHungRows(condition.hung(), now, &report);
-  AddKeyRows(slow_.Top(kSlowRowsMax), busy_.Top(SIZE_MAX), window, &report);
-  for (Ranking* ranking : {&busy_, &slow_, &causes_}) ranking->Clear();
+  AddFailingRows(failures_, now, &report);
+  AddHungRows(HungOf(condition, now), now, &report);
+  const std::vector<Ranking::Row> busy = busy_.Top(SIZE_MAX);
+  AddKeyRows(slow_.Top(kSlowRowsMax), busy, window, &report);
+  AddJobRows(jobs_.Top(kJobRowsMax), busy, window, &report);
+  for (Ranking* ranking : {&busy_, &slow_, &jobs_, &causes_}) ranking->Clear();
 
   // The shorter interval applies, so that trouble and its end are both reported
   // at the end of their window.

@@ -5,10 +5,15 @@
 #define RAREGISTRY_REGISTRY_ACTORS_HOST_METER_H_
 
 #include <cstdint>
+#include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "registry/actors/host_condition.h"
+#include "registry/top/call_meter.h"
+#include "registry/top/call_source.h"
 #include "registry/top/ranking.h"
 
 namespace raregistry::registry {
@@ -16,14 +21,13 @@ namespace raregistry::registry {
 class HostMeter {
  public:
   using Env = ActorEnvironment;
-  // FORMAT: these callers are not programs.
-  static constexpr SessionId kSubscriptions{UINT64_MAX};
-  static constexpr SessionId kMessages{UINT64_MAX - 1};
+  static constexpr CallSource kSubscriptions{CallSource::Kind::kSubscriptions};
+  static constexpr CallSource kMessages{CallSource::Kind::kMessages};
 
   struct Call {
     std::string_view key;
     std::string_view method;
-    SessionId caller;
+    CallSource caller;
   };
   // A node may know nothing about the host after either of these has changed.
   struct Route {
@@ -34,7 +38,9 @@ class HostMeter {
 
   // A call is counted when it ends, because it may arrive several times.
   void NoteRun(const Call& call, raft::Duration took, raft::Duration waited,
-               const Env& env);
+               const Env& env, const CallMeter::Result& result = {});
+  void NoteMessage(std::string_view key, const ActorMessage& message,
+                   const ActorResult& result, const Env& env);
   void NoteRefused(const Call& call, std::string_view cause, const Env& env);
 
   // Returns an encoded top::HostReport, or an empty string if none is due.
@@ -43,12 +49,36 @@ class HostMeter {
                          raft::Time now);
 
  private:
+  // The longest recent run of a message handler while no work waited.
+  struct UsualJob {
+    raft::Duration took;
+    raft::Time until;
+  };
+
+  void Count(CallSource caller, bool failed);
+  void NoteJob(const std::string& method, raft::Duration took, bool delayed,
+               raft::Time now);
+  // Omits the handlers that are known to be slow jobs.
+  std::vector<HostCondition::Handler> HungOf(const HostCondition& condition,
+                                             raft::Time now) const;
+
+  std::optional<raft::Time> begun_;
   raft::Time window_start_;
   uint64_t calls_ = 0;  // including the refused ones
   uint64_t refused_ = 0;
-  Ranking busy_;    // keys by calls
-  Ranking slow_;    // keys by the time of their slow handlers
+  uint64_t failed_ = 0;
+  CallSource caller_;  // leads the majority vote of all calls
+  uint64_t caller_votes_ = 0;
+  Ranking busy_;    // keys by calls and quick messages
+  Ranking slow_;    // keys by the time of their slow calls
+  Ranking jobs_;    // keys by the time and the waits of their slow messages
   Ranking causes_;  // of refusals
+
+  // These outlast a window.
+  CallMeter failures_;
+  raft::Time first_refusal_;  // of the latest series
+  std::optional<raft::Time> last_refusal_;
+  std::map<std::string, UsualJob> usual_jobs_;  // by method
 
   // Of the last report.
   Route route_;

@@ -35,14 +35,22 @@ class HostMeterTest : public testing::Test {
       type_.meter.NoteRun(call, raft::Millis(millis), {}, env_);
     }
   }
-  void HangHandlers(const std::string& suffix, const std::string& method) {
+  void RunJob(const std::string& key, int64_t millis, int64_t waited_millis) {
+    env_.clock_offset = raft::Millis(1'000'000);
+    const ActorMessage message{
+        .method = "Mail",
+        .sent = env_.now + raft::Millis(1'000'000 - millis - waited_millis)};
+    type_.meter.NoteMessage(key, message, {.took = raft::Millis(millis)}, env_);
+  }
+  void HangHandlers(const std::string& suffix, const std::string& method,
+                    bool has_free_thread = false) {
     std::vector<HostCondition::Handler> handlers;
     for (int i = 9; i > 0; --i) {
       handlers.push_back({{ActivationId(i), method, raft::Time(i)},
                           std::to_string(i) + suffix});
     }
     env_.now = env_.now + raft::Millis(6'000);
-    type_.condition.OnHandlersSeen(handlers, /*has_free_thread=*/false, &env_);
+    type_.condition.OnHandlersSeen(handlers, has_free_thread, &env_);
   }
 
   HostedType type_{{.host = ActorHostId(1),
@@ -54,8 +62,8 @@ class HostMeterTest : public testing::Test {
 };
 
 TEST_F(HostMeterTest, NamesAHotKeyAndASlowHandlerAmongDistinctKeys) {
-  RunHandlers({"slow", "Audit", HostMeter::kMessages}, 2, 800);
-  RunHandlers({"hot", "Put", SessionId(7)}, 1'000);
+  RunHandlers({"slow", "Audit"}, 2, 800);
+  RunHandlers({"hot", "Put", CallSource::Program(7)}, 1'000);
   for (int i = 0; i < 3'998; ++i) RunHandlers({std::to_string(i), "Get"}, 1);
   const top::HostReport report = EndWindow();
   EXPECT_TRUE(report.troubled());
@@ -95,6 +103,59 @@ TEST_F(HostMeterTest, ReportsTheOldestHungHandlersUntilTheyReturn) {
   const top::HostReport report = EndWindow();
   EXPECT_EQ(report.type(), "rooms");
   EXPECT_FALSE(report.troubled());
+}
+
+TEST_F(HostMeterTest, SlowJobsAreTroubleOnlyIfMessagesWait) {
+  for (int i = 0; i < 9; ++i) RunJob(std::to_string(i), 3'000, 40);
+  top::HostReport report = EndWindow();
+  EXPECT_FALSE(report.troubled());
+  EXPECT_EQ(report.keys().at(0).wait_micros(), 0U);
+  RunHandlers({"slow", "Audit"}, 1, 800);
+  for (int i = 0; i < 9; ++i) RunJob(std::to_string(i), 3'000, 40);
+  EXPECT_EQ(EndWindow().keys().at(0).key(), "slow");
+  RunJob("j", 3'000, 9'000);
+  report = EndWindow();
+  EXPECT_TRUE(report.troubled());
+  EXPECT_EQ(report.keys().at(0).message_wait_micros(), 9'000'000U);
+  RunJob("j", 3'000, 0);
+  type_.meter.NoteRun({"j", "Get"}, {}, raft::Millis(2'000), env_);
+  EXPECT_EQ(EndWindow().keys().at(1).wait_micros(), 2'000'000U);
+}
+
+TEST_F(HostMeterTest, ALongJobHangsOnlyAfterTwiceItsUsualTime) {
+  RunJob("j", 7'000, 0);
+  HangHandlers("", "Mail", /*has_free_thread=*/true);
+  EXPECT_FALSE(EndWindow().troubled());
+  EXPECT_EQ(EndWindow().keys().at(0).hung_micros(), 15'999'999U);
+}
+
+TEST_F(HostMeterTest, OnlyRefusalsThatContinueAreLasting) {
+  using Report = top::HostReport;
+  for (const auto expected : {Report::BRIEF, Report::BRIEF, Report::LASTING}) {
+    type_.meter.NoteRefused({"k"}, "full", env_);
+    EXPECT_EQ(EndWindow().refusals(), expected);
+  }
+  EXPECT_EQ(EndWindow().refusals(), Report::BRIEF);
+  type_.meter.NoteRefused({"k"}, "full", env_);
+  EXPECT_EQ(EndWindow().refusals(), Report::BRIEF);
+}
+
+TEST_F(HostMeterTest, ReportsFailuresItsAgeAndItsMainCaller) {
+  top::HostReport report;
+  for (int window = 0; window < 3; ++window) {
+    EXPECT_EQ(report.failing_size(), 0);
+    for (int i = 0; i < 50; ++i) {
+      const std::string key = std::to_string(i);
+      RunHandlers({key, "Get", CallSource::Program(7)}, 2);
+      type_.meter.NoteRun({key, "Put", CallSource::Program(8)}, {}, {}, env_,
+                          {Error::kInvalid, "down", true});
+    }
+    report = EndWindow();
+  }
+  EXPECT_EQ(report.failed_per_second(), 10);
+  EXPECT_EQ(report.failing().at(0).error_text(), "down");
+  EXPECT_EQ(report.caller_session(), 7U);
+  EXPECT_EQ(report.uptime_micros(), 15'000'000U);
 }
 
 TEST_F(HostMeterTest, TheLongestTextsLeaveRoomForTheBusiestKey) {

@@ -65,6 +65,7 @@ void Calls::Expire(MessageId id, std::string_view why, CallsEffects* effects) {
     // Its server may be at work on it. It keeps its place in the window.
     effects->push_back(
         MessageDone{id, Error::kOutcomeUnknown, std::string(kNoReplyInTime)});
+    if (!message.promised) Meter(message.route, *effects);
     return;
   }
   Route& route = found->second;
@@ -81,6 +82,7 @@ void Calls::Expire(MessageId id, std::string_view why, CallsEffects* effects) {
                       : std::string(kServerUnreachable) + route.at->address;
   }
   effects->push_back(MessageDone{id, Error::kUnavailable, std::move(trouble)});
+  Meter(message.route, *effects);
   route.waiting.erase(message.order);
   const RouteId of = message.route;
   Erase(id);
@@ -90,7 +92,9 @@ void Calls::Expire(MessageId id, std::string_view why, CallsEffects* effects) {
 void Calls::OnEvent(StartMessage&& event, CallsEffects* effects) {
   const auto refuse = [&](Error error, std::string_view text) {
     effects->push_back(MessageDone{event.message, error, std::string(text)});
+    meter_.Note({event.registry, event.key}, {error, text}, now_);
   };
+  if (event.denied) return refuse(Error::kPermissionDenied, "");
   if (event.text.size() > kMessageBytesMax) {
     return refuse(Error::kTooLarge, "message");
   }
@@ -294,8 +298,22 @@ void Calls::Done(MessageId id, Error error, std::string text,
   if (!message.told) {
     deadlines_.erase({message.deadline, id});
     effects->push_back(MessageDone{id, error, std::move(text)});
+    Meter(message.route, *effects);
   }
   Erase(id);
+}
+
+// Applications also call names to find out whether anybody holds them.
+void Calls::Meter(RouteId id, const CallsEffects& effects) {
+  const auto& done = std::get<MessageDone>(effects.back());
+  if (!meter_.Needs(done.error)) return;
+  const auto route = routes_.find(id);
+  if (route == routes_.end()) return;
+  meter_.Note(
+      {route->second.registry, route->second.key},
+      {done.error, done.text,
+       done.error == Error::kNotFound || done.text.starts_with(kServerFailed)},
+      now_);
 }
 
 void Calls::Erase(MessageId id) {

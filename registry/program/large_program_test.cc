@@ -1,5 +1,6 @@
 // A Program with many names, holders or monitors, 80 ms away from a real Node.
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -7,6 +8,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "raregistry/registry/top/top.pb.h"
 #include "registry/node/testing/node_harness.h"
 #include "registry/program/program.h"
 
@@ -511,6 +513,66 @@ TEST_F(ReportingHostTest, ReportsContinueWithoutALeader) {
   LoseReports(kRoundsPerLease, /*has_leader=*/true);
   LoseReports(2 * kRoundsPerLease, /*has_leader=*/false);
   EXPECT_GE(LoseReports(2 * kRoundsPerLease, /*has_leader=*/false), 3U);
+}
+
+class ReportingCallerTest : public LargeProgramTest {
+ protected:
+  ReportingCallerTest() {
+    ProgramOptions options = DistantOptions();
+    options.actors.reports = true;
+    program_ = Program(options, world_.now());
+  }
+
+  // Starts `call`, if there is one, in each round. Returns the reports.
+  std::vector<top::CallerReport> Reports(int rounds, StartMessage call = {}) {
+    std::vector<top::CallerReport> reports;
+    while (rounds-- > 0) {
+      call.message = MessageId(rounds_ + 1);
+      call.deadline = world_.now() + raft::Millis(500);
+      if (!call.key.empty()) Do(call);
+      for (const SendRequest& send : requests_) {
+        const auto* status = std::get_if<StatusRequest>(&send.request.body);
+        if (status == nullptr) continue;
+        EXPECT_TRUE(
+            reports.emplace_back().ParseFromString(status->caller_report));
+      }
+      RoundTrip();
+    }
+    return reports;
+  }
+};
+
+TEST_F(ReportingCallerTest, ReportsOnlyWhileCallsKeepFailing) {
+  const StartMessage call{.registry = "u", .key = "absent"};
+  EXPECT_EQ(Reports(kRoundsPerLease * 3 / 4, call).size(), 0U);
+  auto reports = Reports(kRoundsPerLease, call);
+  ASSERT_EQ(reports.size(), 2U);
+  EXPECT_EQ(reports[0].failing().at(0).key(), "absent");
+  reports = Reports(2 * kRoundsPerLease);
+  ASSERT_FALSE(reports.empty());
+  EXPECT_EQ(reports.back().failing_size(), 0);
+  EXPECT_EQ(Reports(kRoundsPerLease).size(), 0U);
+}
+
+TEST_F(ReportingCallerTest, AReportHasTheHostsExplanation) {
+  Do(FailureExplained{"no program hosts this type (and why)"});
+  const auto reports =
+      Reports(kRoundsPerLease, {.registry = "u", .key = "k", .method = "Put"});
+  EXPECT_EQ(reports.at(0).failing().at(0).error_text(),
+            "no program hosts this type (and why)");
+}
+
+TEST_F(ReportingCallerTest, CountsTheDenialsOfARelay) {
+  for (const auto& method :
+       {std::optional<std::string>(), std::optional<std::string>("Put")}) {
+    const auto reports = Reports(
+        2 * kRoundsPerLease,
+        {.registry = "u", .key = "k", .method = method, .denied = true});
+    ASSERT_FALSE(reports.empty());
+    const top::FailingCalls& calls = reports.back().failing().at(0);
+    EXPECT_EQ(calls.method(), method.value_or(""));
+    EXPECT_EQ(static_cast<Error>(calls.error()), Error::kPermissionDenied);
+  }
 }
 
 }  // namespace

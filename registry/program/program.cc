@@ -11,6 +11,8 @@
 namespace raregistry::registry {
 namespace {
 
+constexpr raft::Duration kFailureReportTimeout = raft::Millis(4'000);
+
 ClientOptions OptionsOf(ClientOptions options) {
   options.open_session = false;
   options.is_program = true;
@@ -67,6 +69,7 @@ raft::Time Program::NextDeadline() const {
   if (actors_.has_value() && stage_ < Stage::kLeaves) {
     next = std::min(next, actors_->NextDeadline());
   }
+  next = std::min(next, std::max(FailureReportDue(), now_));
   if (listens_ && listen_at_ > now_) next = std::min(next, listen_at_);
   if (stage_ != Stage::kSends) return next;
   return std::min(next, now_ < send_until_ ? send_until_ : run_until_);
@@ -90,6 +93,12 @@ void Program::OnEvent(raft::Tick event, ProgramEffects* effects) {
     StartSend(*store, effects);
   }
   SendReports(effects);
+  if (FailureReportDue() > now_) return;
+  // Unlike a host, a caller may have no link until a request opens one.
+  StartOwn(ReportOfFailures{},
+           StatusRequest{.caller_report = failure_reports_.Take(CallMeters(),
+                                                                client_, now_)},
+           now_ + kFailureReportTimeout, 0, effects);
 }
 
 void Program::OnEvent(LinkOpened event, ProgramEffects* effects) {
@@ -193,7 +202,7 @@ void Program::Deliver(CallDone&& done, ProgramEffects* effects) {
     effects->push_back(RequestCompleted{*question, std::move(done.result)});
   } else if (std::holds_alternative<EndOfSession>(call)) {
     --ending_sessions_;
-  } else {
+  } else if (std::holds_alternative<HostOfSession>(call)) {
     host_asked_ = false;
     if (ErrorOf(done.result) == Error::kOk) {
       host_known_ = host_asked_for_;
@@ -446,6 +455,21 @@ void Program::OnEvent(StartMessage event, ProgramEffects* effects) {
     return ToActors(std::move(event), effects);
   }
   ToCalls(std::move(event), effects);
+}
+
+void Program::OnEvent(FailureExplained event, ProgramEffects*) {
+  failure_reports_.Explain(std::move(event.text));
+}
+
+FailureReports::Meters Program::CallMeters() const {
+  return {&calls_.meter(),
+          actors_.has_value() ? &actors_->call_meter() : nullptr};
+}
+
+raft::Time Program::FailureReportDue() const {
+  return options_.actors.reports && stage_ == Stage::kRuns
+             ? failure_reports_.Due(CallMeters(), now_)
+             : raft::Time::Never();
 }
 
 void Program::ToCalls(CallsEvent event, ProgramEffects* effects) {

@@ -153,16 +153,25 @@ struct EndProgram {
   RAREGISTRY_FIELDS(deadline)
 };
 
+// The host has appended what only it knows, such as a TLS failure, to the text
+// of a MessageDone. Reports of failing calls then use this longer text.
+struct FailureExplained {
+  static constexpr std::string_view kName = "FailureExplained";
+  std::string text;
+  bool operator==(const FailureExplained&) const = default;
+  RAREGISTRY_FIELDS(text)
+};
+
 struct ProgramEvent
-    : std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
-                   HostOpened, HostClosed, MessageAnswered, MessageReceived,
-                   HoldName, UpdateName, ReleaseName, AskAboutName, WatchNames,
-                   TakeMore, EndView, StartMessage, MessageRun, TakenBack,
-                   ServerStopped, Listening, ProgramJudged, EndWaits,
-                   EndProgram, ConfirmUpdate, HostActors, DrainActors, BatchRun,
-                   StopRun, ActorRequestReceived, ActorLinkEvent, SaveOwnRecord,
-                   HandlersSeen, CallerCongested, StoreMessage, Subscribe,
-                   Unsubscribe, BytesArrived, SlowCallAdvanced> {
+    : std::variant<
+          raft::Tick, LinkOpened, LinkClosed, ResponseReceived, HostOpened,
+          HostClosed, MessageAnswered, MessageReceived, HoldName, UpdateName,
+          ReleaseName, AskAboutName, WatchNames, TakeMore, EndView,
+          StartMessage, MessageRun, TakenBack, ServerStopped, Listening,
+          ProgramJudged, EndWaits, EndProgram, ConfirmUpdate, HostActors,
+          DrainActors, BatchRun, StopRun, ActorRequestReceived, ActorLinkEvent,
+          SaveOwnRecord, HandlersSeen, CallerCongested, StoreMessage, Subscribe,
+          Unsubscribe, BytesArrived, SlowCallAdvanced, FailureExplained> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEvent);
 };
 

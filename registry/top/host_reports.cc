@@ -4,6 +4,7 @@
 #include <functional>
 #include <vector>
 
+#include "registry/top/call_source.h"
 #include "registry/top/ranking.h"
 
 namespace raregistry::registry {
@@ -11,6 +12,7 @@ namespace {
 
 constexpr size_t kReportBytesMax = 2 << 10;
 constexpr int kReportKeysMax = 32;
+constexpr int kReportTargetsMax = 8;
 constexpr uint32_t kIntervalMillisMax = 300'000;
 // A response lists hosts up to this size, and their keys up to half of it.
 constexpr size_t kListedBytesMax = 128 << 10;
@@ -19,11 +21,68 @@ constexpr size_t kListedBytesMax = 128 << 10;
 bool IsRate(float rate) { return rate >= 0 && rate <= 1e9F; }
 
 std::string NameOfSession(const StateMachine& state, uint64_t session) {
-  if (session == UINT64_MAX) return "subscriptions";
-  if (session == UINT64_MAX - 1) return "messages and timers";
   const ProgramIdentity* identity = state.FindIdentity(SessionId(session));
   return identity != nullptr ? Ranking::Shortened(DisplayName(*identity))
                              : "session " + std::to_string(session);
+}
+
+std::string NameOfCaller(const StateMachine& state, uint64_t caller_session) {
+  const CallSource caller = CallSource::FromWire(caller_session);
+  switch (caller.kind) {
+    case CallSource::Kind::kUnknown:
+      break;
+    case CallSource::Kind::kProgram:
+      return NameOfSession(state, caller.session);
+    case CallSource::Kind::kSubscriptions:
+      return "subscriptions";
+    case CallSource::Kind::kMessages:
+      return "messages and timers";
+  }
+  return "";
+}
+
+// Clearing the text instead would keep the unknown fields of a newer program.
+top::FailingCalls FiguresOf(const top::FailingCalls& calls) {
+  top::FailingCalls out;
+  out.set_calls(calls.calls());
+  out.set_failed(calls.failed());
+  out.set_millis(calls.millis());
+  out.set_error(calls.error());
+  return out;
+}
+
+top::HostReport FiguresOf(const top::HostReport& report) {
+  top::HostReport out;
+  out.set_interval_millis(report.interval_millis());
+  out.set_troubled(report.troubled());
+  out.set_calls_per_second(report.calls_per_second());
+  out.set_refused_per_second(report.refused_per_second());
+  out.set_failed_per_second(report.failed_per_second());
+  out.set_refusals(report.refusals());
+  out.set_uptime_micros(report.uptime_micros());
+  for (const top::FailingCalls& calls : report.failing()) {
+    *out.add_failing() = FiguresOf(calls);
+  }
+  for (const top::KeyLoad& key : report.keys()) {
+    top::KeyLoad* added = out.add_keys();
+    added->set_calls_per_second(key.calls_per_second());
+    added->set_handler_micros(key.handler_micros());
+    added->set_hung_micros(key.hung_micros());
+    added->set_wait_micros(key.wait_micros());
+    added->set_message_wait_micros(key.message_wait_micros());
+    const CallSource caller = CallSource::FromWire(key.caller_session());
+    if (caller.kind != CallSource::Kind::kProgram) {
+      added->set_caller_session(caller.ToWire());
+    }
+  }
+  return out;
+}
+
+// Equal names get equal placeholders, so that the viewer can group reports.
+std::string PlaceholderOf(const StateMachine& state, const std::string& name) {
+  const Revision hosts = state.TypeOf(name + std::string(kActorHostsSuffix));
+  return std::to_string(
+      (hosts != Revision() ? hosts : state.TypeOf(name)).value());
 }
 
 top::Host* ListHost(const StateMachine& state, const std::string& type,
@@ -42,13 +101,36 @@ std::optional<top::HostReport> HostReports::Parse(const std::string& bytes) {
   if (bytes.size() > kReportBytesMax || !report.ParseFromString(bytes) ||
       report.keys_size() > kReportKeysMax ||
       !IsRate(report.calls_per_second()) ||
-      !IsRate(report.refused_per_second())) {
+      !IsRate(report.refused_per_second()) ||
+      !IsRate(report.failed_per_second()) ||
+      report.failing_size() > kReportTargetsMax) {
     return std::nullopt;
   }
   for (const top::KeyLoad& key : report.keys()) {
     if (!IsRate(key.calls_per_second())) return std::nullopt;
   }
   return report;
+}
+
+void HostReports::Redact(const StateMachine& state, top::NodeReport* out) {
+  for (top::Host& host : *out->mutable_hosts()) {
+    host.set_type(PlaceholderOf(state, host.type()));
+    host.clear_name();
+    if (host.has_report()) *host.mutable_report() = FiguresOf(host.report());
+  }
+  for (std::string& type : *out->mutable_hostless_types()) {
+    type = PlaceholderOf(state, type);
+  }
+  for (top::CallerReport& caller : *out->mutable_callers()) {
+    top::CallerReport figures;
+    figures.set_id(caller.id());
+    figures.set_age_micros(caller.age_micros());
+    for (const top::FailingCalls& calls : caller.failing()) {
+      top::FailingCalls& added = *figures.add_failing() = FiguresOf(calls);
+      added.set_registry(PlaceholderOf(state, calls.registry()));
+    }
+    caller = std::move(figures);
+  }
 }
 
 void HostReports::Add(top::HostReport report, raft::Time now) {
@@ -92,9 +174,9 @@ void HostReports::AddTo(const StateMachine& state, raft::Time now,
     top::HostReport& report = *host->mutable_report() = entry->report;
     if (bytes > kListedBytesMax / 2) report.clear_keys();
     for (top::KeyLoad& key : *report.mutable_keys()) {
-      if (key.caller_session() == 0) continue;
-      key.set_caller(NameOfSession(state, key.caller_session()));
+      key.set_caller(NameOfCaller(state, key.caller_session()));
     }
+    report.set_caller(NameOfCaller(state, report.caller_session()));
     bytes += host->ByteSizeLong();
   }
   size_t registered = 0;

@@ -21,6 +21,9 @@ class HostReports {
   // Returns nullopt if the report is malformed or too large.
   static std::optional<top::HostReport> Parse(const std::string& bytes);
 
+  // Removes all text from the hosts, hostless types and callers of `out`.
+  static void Redact(const StateMachine& state, top::NodeReport* out);
+
   // When the table is full, only a troubled host displaces another one.
   void Add(top::HostReport report, raft::Time now);
   // Forgets reports after three intervals, or when their session has ended.

@@ -32,7 +32,6 @@ class HostlessTypes {
              !IsEmptyHostList(state, entry.first);
     });
   }
-  // Lists each type as a host without a session.
   void AddTo(const Node& node, top::NodeReport* out) const {
     const StateMachine& state = node.state();
     size_t listed = 0;
@@ -48,7 +47,7 @@ class HostlessTypes {
         waited = std::max(waited, polls->second.waited);
       }
       if (waited < kHostlessGrace) continue;
-      out->add_hosts()->set_type(type);
+      out->add_hostless_types(type);
       if (++listed == kTypesMax) return;
     }
   }

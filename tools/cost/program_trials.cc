@@ -113,6 +113,10 @@ ProgramCost AdvanceSlowCall(Scene* scene) {
   return Only(scene, registry::SlowCallAdvanced{});
 }
 
+ProgramCost ExplainFailure(Scene* scene) {
+  return Only(scene, registry::FailureExplained{"a certificate has expired"});
+}
+
 ProgramCost WaitForName(Scene* scene) {
   const std::string key = scene->world.NewKey();
   return scene->Measure([&] {
@@ -284,6 +288,7 @@ auto RunOf(const registry::LinkClosed&) { return Reconnect; }
 auto RunOf(const registry::ResponseReceived&) { return LookUp; }
 auto RunOf(const registry::BytesArrived&) { return ReceivePart; }
 auto RunOf(const registry::SlowCallAdvanced&) { return AdvanceSlowCall; }
+auto RunOf(const registry::FailureExplained&) { return ExplainFailure; }
 auto RunOf(const registry::HostOpened&) { return RedialServer; }
 auto RunOf(const registry::HostClosed&) { return RedialServer; }
 auto RunOf(const registry::MessageAnswered&) { return CallServer; }

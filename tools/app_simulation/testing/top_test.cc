@@ -40,9 +40,10 @@ std::string AddressOf(const std::string& machine) {
 }
 
 // Uses a new connection, as a loop around curl does.
-std::string Get(const std::string& node, const std::string& path) {
+std::string Fetch(const std::string& method, const std::string& node,
+                  const std::string& path) {
   const int link = Dial(node.c_str(), kHttpPort);
-  const std::string request = "GET " + path +
+  const std::string request = method + " " + path +
                               " HTTP/1.1\r\nHost: " + AddressOf(node) +
                               "\r\nConnection: close\r\n\r\n";
   EXPECT_EQ(write(link, request.data(), request.size()), std::ssize(request));
@@ -54,6 +55,10 @@ std::string Get(const std::string& node, const std::string& path) {
   }
   close(link);
   return response;
+}
+
+std::string Get(const std::string& node, const std::string& path) {
+  return Fetch("GET", node, path);
 }
 
 bool Contains(const std::string& text, const std::string& part) {
@@ -254,6 +259,96 @@ TEST(TopTest, NamesATypeWithoutHostsWhileCallsOrMessagesWait) {
     });
     drill.ExpectWarning("no_host", {"accounts"});
     drill.program("bank").Restart();
+  });
+}
+
+// The handler throws, because the request is no number.
+TEST(TopTest, NamesTheErrorOfCallsThatHttpRelays) {
+  RunDrill({}, [](Drill& drill) {
+    drill.Start("web", [node = drill.follower()] {
+      while (true) {
+        Fetch("POST", node, "/v1/calls/accounts/k9?method=store");
+        sleep_for(std::chrono::milliseconds(500));
+      }
+    });
+    drill.ExpectWarning("calls_failing", {"HTTP clients", "accounts (store)",
+                                          "on bank@", "stoul"});
+    drill.program("web").Kill();
+  });
+}
+
+TEST(TopTest, NamesAHostThatOneCallerCannotReach) {
+  RunDrill({}, [](Drill& drill) {
+    drill.Call("shop", {.type = "accounts", .per_second = 4});
+    kernel->network.AddFault(
+        {.from = MachineOf("shop"),
+         .to = MachineOf("bank"),
+         .until = kernel->scheduler.now() + Duration(kTimeToName).count()});
+    drill.ExpectWarning("calls_failing",
+                        {"shop@", "cannot be reached at " + AddressOf("bank")});
+  });
+}
+
+TEST(TopTest, NamesAServerThatDoesNotReplyInTime) {
+  RunDrill({}, [](Drill& drill) {
+    drill.Start("desk", [] {
+      StopSignals stop;
+      Client cluster;
+      const Held held =
+          cluster.Unique("desks").Standby("help", [](const Message&) {
+            sleep_for(std::chrono::hours(1));
+            return std::string();
+          });
+      stop.Wait();
+    });
+    sleep_for(seconds(1));
+    drill.Start("shop", [] {
+      Client cluster;
+      while (!cluster.Unique("desks").Call("help", "?", seconds(1))) {
+        sleep_for(std::chrono::milliseconds(100));
+      }
+    });
+    drill.ExpectWarning("calls_failing", {"shop@", "desks/help", "server"});
+    drill.program("shop").Kill();
+    drill.program("desk").Kill();
+  });
+}
+
+TEST(TopTest, ADeploySlowJobsAndOccasionalErrorsAreHealthy) {
+  RunDrill({}, [](Drill& drill) {
+    drill.Start("bank2", [] { tools::HostDurableActors("accounts"); });
+    drill.Call("shop", {.type = "accounts", .keys = 7, .per_second = 9});
+    drill.Start("mixed", [] {
+      StopSignals stop;
+      Client cluster;
+      const Actors accounts(cluster, "accounts");
+      for (int n = 0; !stop.WaitFor(std::chrono::milliseconds(200)); ++n) {
+        const bool valid = n % 5 != 0;
+        EXPECT_EQ(!accounts.Call("m", "update", valid ? "0" : "x"), !valid);
+        if (valid) continue;
+        const std::string job = "job" + std::to_string(n);
+        EXPECT_EQ(accounts.Send(job, "update", "3000").code, Code::kOk);
+      }
+    });
+    drill.ExpectQuietFor(seconds(10));
+    for (const char* host : {"bank", "bank2"}) {
+      drill.program(host).Stop();
+      drill.program(host).Restart();
+      drill.ExpectQuietFor(seconds(6));
+    }
+    drill.program("mixed").Stop();
+  });
+}
+
+TEST(TopTest, OneRefusedCallIsHealthy) {
+  RunDrill({}, [](Drill& drill) {
+    drill.Start("small", [] { tools::HostVolatileActors("carts", 1); });
+    drill.Start("shop", [] {
+      Client cluster;
+      EXPECT_TRUE(Actors(cluster, "carts").Call("a", "update", "0"));
+      EXPECT_FALSE(Actors(cluster, "carts").Call("b", "update", "0"));
+    });
+    drill.ExpectQuietFor(seconds(12));
   });
 }
 
