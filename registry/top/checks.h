@@ -11,6 +11,11 @@ namespace raregistry::registry {
 // node_checks.cc: the members, their disks and links, and stored messages.
 void CheckNodes(const ClusterView& view, Findings* found);
 
+// reach_checks.cc: the members that the viewer could not reach itself.
+void CheckReach(const ClusterView& view, Findings* found);
+// Whether the member is silent only because nobody could relay its report.
+bool IsOutOfReach(const ClusterView& view, const NodeView& node);
+
 // host_checks.cc: actor hosts and calls.
 void CheckHosts(const ClusterView& view, Findings* found);
 

@@ -106,6 +106,12 @@ constexpr ConditionSpec kRows[] = {
      "If the count grows, look for the sender in the node's diagnostic log."},
     {kNotQueried, "not_queried", kNotice, 15, "", kNeedsNoAction,
      "Add the member to `--endpoints`."},
+    {kRelayed, "relayed", kNotice, 15, "", kNeedsNoAction,
+     "Behind a tunnel, do nothing. Otherwise, check the members' client "
+     "addresses."},
+    {kOutOfReach, "out_of_reach", kNotice, 15, "", kNeedsNoAction,
+     "Reach a node of release 1.7 or later, or add these members to "
+     "`--endpoints`."},
     {kMainClient, "main_client", kNotice, 30, "", kNeedsNoAction,
      "If you do not expect that load, treat it as a `flood`."},
 };

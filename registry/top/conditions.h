@@ -46,6 +46,8 @@ enum class Condition : uint8_t {
   kVersionHeld,
   kInvalidFrames,
   kNotQueried,
+  kRelayed,
+  kOutOfReach,
   kMainClient,
 };
 

@@ -127,6 +127,7 @@ class NodeChecks {
 
   void CheckContact(const NodeView& node) {
     const auto& status = node.member->status;
+    if (IsOutOfReach(view_, node)) return;
     if (!HasResponded(node)) {
       if (MayBeRestarting(node)) {
         return Add(node, kMemberAway, node.name,

@@ -37,12 +37,14 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
       {"node", "role", "state", "requests_per_second", "refused_per_second",
        "sync_us", "commit_us", "round_trip_us"}};
   uint64_t all_refused = 0;
-  for (const auto& [member, name, report, has_report, link] : view.nodes) {
+  for (const NodeView& node : view.nodes) {
+    const auto& [member, name, report, has_report, link] = node;
     const uint64_t requests = RequestRates().Add(report).Received();
     const uint64_t refused = Rate(report.refused_per_second());
     const TopCell commit = Measured(report.commit().mean_micros());
     TopCell role;
     std::string state = member->denied ? "denied" : "unreachable";
+    if (IsOutOfReach(view, node)) state = "no data";
     if (member->status) {
       role = std::string(RoleName(member->status->role));
       state = has_report ? "ok" : "no data";
@@ -120,6 +122,7 @@ TopSummary SummarizeTop(const std::vector<MemberReport>& members,
   Findings found;
   CheckNodes(view, &found);
   CheckStrangers(heard, &found);
+  CheckReach(view, &found);
   CheckHosts(view, &found);
   CheckSymptoms(view, &found);
   if (!found.HasWarnings()) NoteMainClient(view, &found);

@@ -239,6 +239,24 @@ TEST_F(TopSummaryTest, TheFreshestReportOfAHostWins) {
   EXPECT_EQ(Summary().tables[1].rows.size(), 1U);
 }
 
+TEST_F(TopSummaryTest, AMemberBehindATunnelIsUnreachableOnlyIfOthersMissIt) {
+  members[1].detour = Detour::kRelayed;
+  members[2] = {.member = members[2].member, .detour = Detour::kDeclined};
+  const std::string unreachable =
+      "unreachable: n3 does not respond at somewhere:1.";
+  EXPECT_EQ(Warnings(), unreachable);
+  AddCounter(&*members[0].status, counters::kPeerReached, 1, "n3");
+  EXPECT_EQ(Warnings(), "");
+  EXPECT_TRUE(JsonHas("no direct response from n2,"));
+  EXPECT_TRUE(JsonHas("cannot reach n3, although"));
+  EXPECT_FALSE(JsonHas("unreachable"));
+  members[2].detour = Detour::kNone;  // It ignored the relayed request too.
+  EXPECT_EQ(Warnings(), unreachable);
+  members[2].detour = Detour::kDeclined;
+  AddCounter(&*members[1].status, counters::kStalled, 1, "n3");
+  EXPECT_TRUE(Warnings().starts_with(unreachable));
+}
+
 TEST_F(TopSummaryTest, AllWarningsAppearButRowsAreBounded) {
   for (int i = 0; i < 100; ++i) load->add_keys()->set_hung_micros(9'000'000);
   load->set_refused_per_second(30);

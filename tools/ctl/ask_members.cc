@@ -7,7 +7,6 @@
 #include <utility>
 
 #include "net/client.h"
-#include "net/own_identity.h"
 #include "net/runtime/event_loop.h"
 
 namespace raregistry::tools::registryctl {
@@ -39,27 +38,18 @@ std::vector<Answer> AskMembers(const std::vector<std::string>& endpoints,
 FoundMembers FindMembers(
     const std::vector<std::string>& endpoints, raft::Duration timeout,
     const std::function<void(const std::string& node,
-                             const std::string& endpoint)>& on_member,
-    const registry::StatusRequest& request,
-    const std::function<bool()>& cancel) {
+                             const std::string& endpoint)>& on_member) {
   net::EventLoop loop;
   std::vector<Answer> arrived;
   size_t open = 0;
   std::map<std::string, net::AsyncClient> clients;
   const auto ask = [&](const std::string& endpoint) {
-    registry::ClientOptions options = net::OneMember(endpoint);
-    if (request.top) {
-      options.name = DisplayName(net::OwnIdentity());
-      // Starting over would only lose time on the way to a distant member.
-      options.attempt_timeout = std::max(options.attempt_timeout, timeout);
-      options.dial_timeout = std::max(options.dial_timeout, timeout);
-    }
     const auto [client, added] =
-        clients.try_emplace(endpoint, &loop, std::move(options));
+        clients.try_emplace(endpoint, &loop, net::OneMember(endpoint));
     if (!added) return;
     ++open;
     client->second.Start(
-        request,
+        registry::StatusRequest{},
         [&arrived, endpoint](const registry::CallResult& result) {
           arrived.push_back({endpoint, result});
         },
@@ -72,7 +62,6 @@ FoundMembers FindMembers(
   std::optional<raft::ClusterId> cluster;
   while (open > 0 && !(awaited.empty() && found.silent.empty())) {
     loop.Turn(net::Now() + raft::Millis(50));
-    if (cancel && cancel()) break;
     for (const Answer& answer : std::exchange(arrived, {})) {
       --open;
       const bool given = awaited.erase(answer.endpoint) > 0;

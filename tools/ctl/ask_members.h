@@ -38,13 +38,10 @@ struct FoundMembers {
 
 // Asks the endpoints, and the members that they list, for their status. Calls
 // `on_member` as soon as a member responds, so a frozen member delays no other.
-// Calls `cancel` at least every 50 ms, and stops as soon as it returns true.
 FoundMembers FindMembers(
     const std::vector<std::string>& endpoints, raft::Duration timeout,
     const std::function<void(const std::string& node,
-                             const std::string& endpoint)>& on_member,
-    const registry::StatusRequest& request = {},
-    const std::function<bool()>& cancel = nullptr);
+                             const std::string& endpoint)>& on_member);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -8,15 +8,52 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <ctime>
 
-#include "absl/strings/str_join.h"
+#include "absl/strings/str_cat.h"
 #include "net/runtime/event_loop.h"
-#include "tools/ctl/ask_members.h"
 #include "tools/ctl/registryctl_command.h"
 #include "tools/ctl/top_screen.h"
+#include "tools/ctl/top_survey.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
+
+bool WritesToCapableTerminal() {
+  const char* type = std::getenv("TERM");
+  return isatty(STDOUT_FILENO) &&
+         (type == nullptr || std::string_view(type) != "dumb");
+}
+
+TopWindow WindowOfOutput() {
+  if (!isatty(STDOUT_FILENO)) return {};
+  winsize size = {};
+  ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+  if (size.ws_row == 0 || size.ws_col == 0) size = {.ws_row = 24, .ws_col = 80};
+  const char* no_color = std::getenv("NO_COLOR");
+  return {.width = size.ws_col,
+          .height = size.ws_row,
+          .color = WritesToCapableTerminal() &&
+                   (no_color == nullptr || *no_color == '\0')};
+}
+
+std::string LocalTimeOfDay() {
+  const time_t now = std::time(nullptr);
+  tm local = {};
+  localtime_r(&now, &local);
+  char text[32];
+  return {text, std::strftime(text, sizeof(text), "%H:%M:%S %Z", &local)};
+}
+
+// The founding ID tells even clusters with the same token apart.
+std::string TopTitle(const registry::ClusterIds& ids,
+                     const std::vector<std::string>& endpoints) {
+  const uint64_t id = ids.founding != raft::FoundingId() ? ids.founding.value()
+                                                         : ids.cluster.value();
+  return absl::StrCat("Cluster ", absl::Hex(id, absl::kZeroPad16), " at ",
+                      Shown(endpoints.front()),
+                      endpoints.size() > 1 ? ", ..." : "");
+}
 
 // Owns the terminal. Signals stay blocked meanwhile, and take their usual
 // effect once the terminal is restored.
@@ -28,21 +65,20 @@ class TopTerminal {
   TopTerminal& operator=(const TopTerminal&) = delete;
 
   static bool IsAvailable() {
-    const char* type = std::getenv("TERM");
     const pid_t foreground = tcgetpgrp(STDIN_FILENO);
-    return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) &&
-           (foreground < 0 || foreground == getpgrp()) &&
-           (type == nullptr || std::string_view(type) != "dumb");
+    return isatty(STDIN_FILENO) && WritesToCapableTerminal() &&
+           (foreground < 0 || foreground == getpgrp());
   }
 
-  void Draw(const registry::TopSummary& summary) const {
-    winsize size = {};
-    ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
-    if (size.ws_row == 0) size = {.ws_row = 24, .ws_col = 80};
+  void Draw(const registry::TopSummary& summary, std::string title) const {
+    TopWindow window = WindowOfOutput();
+    --window.height;  // for the footer
+    window.title = std::move(title);
+    window.time = LocalTimeOfDay();
+    std::vector<std::string> lines = TopScreen(summary, window);
+    lines.resize(window.height);
     std::string frame = "\x1b[H";
-    for (const auto& line : TopScreen(summary, size.ws_col, size.ws_row - 1)) {
-      frame += "\x1b[K" + line + "\n";
-    }
+    for (const std::string& line : lines) frame += "\x1b[K" + line + "\n";
     Send(frame + "\x1b[JPress q to quit.");
   }
 
@@ -84,10 +120,12 @@ class TopTerminal {
     modes.c_lflag &= ~tcflag_t{ICANON | ECHO};
     modes.c_cc[VMIN] = 1;
     tcsetattr(STDIN_FILENO, TCSANOW, &modes);
-    Send("\x1b[?1049h\x1b[H\x1b[JAsking the members...");  // Alternate screen.
+    // The alternate screen, without wrapping: a terminal that draws some
+    // character wider than expected must not scroll the warnings away.
+    Send("\x1b[?1049h\x1b[?7l\x1b[H\x1b[JAsking the members...");
   }
   void Leave() {
-    Send("\x1b[?1049l");
+    Send("\x1b[?7h\x1b[?1049l");
     tcsetattr(STDIN_FILENO, TCSANOW, &modes_);
     pthread_sigmask(SIG_SETMASK, &mask_, nullptr);
   }
@@ -97,60 +135,8 @@ class TopTerminal {
   bool quit_ = false;
 };
 
-// Remembers the members, so that the screen outlives the given endpoints.
-class TopSurvey {
- public:
-  explicit TopSurvey(const Invocation* ctl) : ctl_(ctl) {}
-
-  // Returns nothing if no member has ever responded.
-  std::optional<registry::TopSummary> Ask(const std::function<bool()>& cancel) {
-    std::vector<std::string> endpoints = ctl_->endpoints();
-    for (const auto& member : members_) {
-      endpoints.push_back(member.client_address);
-    }
-    const FoundMembers found = FindMembers(
-        endpoints, ctl_->timeout(raft::Millis(2000)), [](const auto&...) {},
-        {.top = true}, cancel);
-    std::map<raft::NodeId, std::optional<registry::StatusReply>> statuses;
-    raft::Index newest;
-    for (const registry::StatusReply& status : found.statuses) {
-      if (!cluster_) cluster_ = status.cluster;
-      if (status.cluster != cluster_) continue;
-      statuses[status.node] = status;
-      if (status.commit < newest || status.members.empty()) continue;
-      newest = status.commit;
-      members_ = status.members;
-    }
-    std::map<std::string, bool> denied;
-    for (const auto& [endpoint, result] : found.failures) {
-      denied[endpoint] =
-          registry::ErrorOf(result) == registry::Error::kPermissionDenied;
-      if (denied[endpoint]) failure_ = std::get<registry::Failure>(result);
-    }
-    if (members_.empty()) return std::nullopt;
-    std::vector<registry::MemberReport> reports;
-    for (const registry::MemberStatus& member : members_) {
-      reports.push_back(
-          {member, statuses[member.node], denied[member.client_address]});
-    }
-    return registry::SummarizeTop(reports);
-  }
-  int ReportFailure() const {
-    return ctl_->Report(failure_.error, failure_.detail);
-  }
-
- private:
-  const Invocation* const ctl_;
-  std::optional<raft::ClusterId> cluster_;
-  std::vector<registry::MemberStatus> members_;
-  registry::Failure failure_ = {
-      .error = registry::Error::kUnavailable,
-      .detail =
-          "no member responded at " + absl::StrJoin(ctl_->endpoints(), ", ")};
-};
-
 // Returns false if the first survey reaches no member.
-bool RefreshTop(TopSurvey* survey) {
+bool RefreshTop(TopSurvey* survey, const std::vector<std::string>& endpoints) {
   TopTerminal terminal;
   while (!terminal.quit()) {
     const raft::Time next = net::Now() + raft::Millis(1000);
@@ -160,7 +146,7 @@ bool RefreshTop(TopSurvey* survey) {
         survey->Ask([&] { return canceled = terminal.Interrupted(0); });
     if (canceled) continue;
     if (!summary) return false;
-    terminal.Draw(*summary);
+    terminal.Draw(*summary, TopTitle(survey->ids(), endpoints));
     while (net::Now() < next && !terminal.Interrupted(50)) {
     }
   }
@@ -171,18 +157,23 @@ bool RefreshTop(TopSurvey* survey) {
 
 int RunTop(Invocation* ctl) {
   if (auto code = ctl->Parse(0, 0)) return *code;
-  TopSurvey survey(ctl);
+  TopSurvey survey(ctl->endpoints(), ctl->timeout(raft::Millis(2000)));
+  const auto fail = [&] {
+    return ctl->Report(survey.failure().error, survey.failure().detail);
+  };
   if (!ctl->json() && TopTerminal::IsAvailable()) {
-    return RefreshTop(&survey) ? int{kDone} : survey.ReportFailure();
+    return RefreshTop(&survey, ctl->endpoints()) ? int{kDone} : fail();
   }
   const auto summary = survey.Ask(nullptr);
-  if (!summary) return survey.ReportFailure();
+  if (!summary) return fail();
   if (ctl->json()) {
     JsonWriter json;
     WriteTop(*summary, &json);
     PrintJson(&json);
   } else {
-    for (const auto& line : TopScreen(*summary, 100, SIZE_MAX)) {
+    TopWindow window = WindowOfOutput();
+    window.height = SIZE_MAX;
+    for (const auto& line : TopScreen(*summary, window)) {
       std::puts(line.c_str());
     }
   }

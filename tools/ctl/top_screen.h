@@ -3,6 +3,7 @@
 #define RAREGISTRY_TOOLS_CTL_TOP_SCREEN_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -10,10 +11,21 @@
 
 namespace raregistry::tools::registryctl {
 
-// Returns at most `height` lines of `width` columns. The width is clamped to
-// the range from 10 to 100.
+// The defaults are for a pipe.
+struct TopWindow {
+  size_t width = 100;  // A width below 10 counts as 10.
+  size_t height = SIZE_MAX;
+  bool color = false;
+  // Only the screen that refreshes has a title. No script reads that screen, so
+  // it also marks critical warnings with "!!", and may omit empty columns.
+  std::string title = {};
+  std::string time = {};
+};
+
+// Returns at most `height` lines of `width` columns. The last line says what
+// does not fit.
 std::vector<std::string> TopScreen(const registry::TopSummary& summary,
-                                   size_t width, size_t height);
+                                   const TopWindow& window);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -10,7 +10,7 @@ import { nameView } from "./name.js";
 import { namesView, registriesView } from "./names.js";
 import { recordsView } from "./records.js";
 import { sessionsView } from "./sessions.js";
-import { countWarnings, drawBusiest, drawWarnings } from "./top.js";
+import { countWarnings, drawBusiest, drawFindings, worstTone } from "./top.js";
 
 const TYPING_PAUSE_MS = 200;
 const FRESHNESS_CHECK_MS = 500;
@@ -66,7 +66,7 @@ function stateBadge(stale) {
   if (!topPoll.value) return badge("", "Loading");
   const count = countWarnings(topPoll.value);
   if (count === 0) return badge("good", "Live");
-  return badge("bad", `Live, ${count} ${count === 1 ? "warning" : "warnings"}`);
+  return badge(worstTone(topPoll.value), `Live, ${count} ${count === 1 ? "warning" : "warnings"}`);
 }
 
 function drawFreshness() {
@@ -77,7 +77,7 @@ function drawFreshness() {
   update(byId("view-alert"), message && warning(message));
   byId("cluster").classList.toggle("stale", clusterPoll.stale);
   byId("view").classList.toggle("stale", stale);
-  for (const id of ["warnings", "charts", "busiest"]) {
+  for (const id of ["warnings", "notices", "charts", "busiest"]) {
     byId(id).classList.toggle("stale", topPoll.stale);
   }
   drawSignIn();
@@ -86,7 +86,8 @@ function drawFreshness() {
 function drawTop() {
   const { value, denied } = topPoll;
   const overview = view === registriesView && !denied;
-  update(byId("warnings"), value && drawWarnings(value));
+  update(byId("warnings"), value && drawFindings(value.warnings));
+  update(byId("notices"), value && drawFindings(value.notices));
   update(byId("charts"), overview && drawCharts());
   update(byId("busiest"), overview && value && drawBusiest(value));
 }

@@ -228,6 +228,9 @@ class PageTest(ClusterCase):
         self.cluster.end(self.other)
         self.see("#margin", "-1")
         self.see("#alerts", "cluster has no leader")
+        # In /v1/top, the less severe cause comes first.
+        self.see("#warnings > .bad:first-child", "Critical: no_leader")
+        self.see("#warnings > .warn", "Warning: unreachable")
         self.assertIn("Not current", self.browser.text("#view-alert"))
         self.see("#alerts", f"n{self.node} is not ready")
 
@@ -340,7 +343,8 @@ class PageTest(ClusterCase):
         with self.slow_calls("private\x1b[2J<img src=x>", admin):
             for part in ("#warnings", "#busiest-keys"):
                 self.see(part, r"private\x1b[2J<img src=x>")
-            self.see("#state .bad", "warning")
+            self.see("#state .warn", "warning")
+            self.see("#warnings .warn .note", "Remedy: ")
             self.see("#busiest-hosts", "<img>private-host")
             self.see("#busiest-clients", f"n{self.node} (HTTP)")
             self.assertFalse(evaluate("!!document.querySelector('main img')"))
@@ -355,7 +359,7 @@ class PageTest(ClusterCase):
             # The nodes apply the change at different times.
             names = "private|registryctl"
             self.browser.wait(f"!/{names}/.test(document.body.textContent)")
-            self.see("#state .bad", "warning")
+            self.see("#state .warn", "warning")
             self.assertNotRegex(str(self.cluster.get("/v1/top", self.node)), names)
 
         self.see("#state .good", "Live")

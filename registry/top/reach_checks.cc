@@ -1,0 +1,49 @@
+// The members that a viewer could not reach itself, as behind a tunnel.
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_join.h"
+#include "registry/protocol/counters.h"
+#include "registry/top/checks.h"
+
+namespace raregistry::registry {
+
+bool IsOutOfReach(const ClusterView& view, const NodeView& node) {
+  const MemberReport& absent = *node.member;
+  if (absent.detour != Detour::kDeclined || absent.status || absent.denied) {
+    return false;
+  }
+  bool connected = false;
+  for (const NodeView& other : view.nodes) {
+    const auto& status = other.member->status;
+    // Followers learn from heartbeats which members the leader misses.
+    if (!status || !view.leader.valid() || status->leader != view.leader) {
+      continue;
+    }
+    if (CounterValue(*status, counters::kStalled, node.name) > 0) return false;
+    connected |= CounterValue(*status, counters::kPeerReached, node.name) > 0;
+  }
+  return connected;
+}
+
+void CheckReach(const ClusterView& view, Findings* found) {
+  std::vector<std::string> relayed;
+  std::vector<std::string> unseen;
+  for (const NodeView& node : view.nodes) {
+    if (node.member->detour == Detour::kRelayed) relayed.push_back(node.name);
+    if (IsOutOfReach(view, node)) unseen.push_back(node.name);
+  }
+  if (!relayed.empty()) {
+    found->Add(Condition::kRelayed, "This machine got no direct response from ",
+               absl::StrJoin(relayed, ", "),
+               ", so another member relayed the reports");
+  }
+  if (!unseen.empty()) {
+    found->Add(Condition::kOutOfReach, "This machine cannot reach ",
+               absl::StrJoin(unseen, ", "),
+               ", although another member can. No report was relayed, so "
+               "trouble there may go unnoticed");
+  }
+}
+
+}  // namespace raregistry::registry
