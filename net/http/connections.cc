@@ -39,10 +39,11 @@ uint64_t PayerOf(std::string_view account, std::string_view address) {
 }
 
 HttpConnections::HttpConnections(TcpTransport* transport, Handler* handler,
-                                 std::string node, const FrontIds* ids,
-                                 size_t connections_max)
+                                 HttpMeter* meter, std::string node,
+                                 const FrontIds* ids, size_t connections_max)
     : transport_(transport),
       handler_(handler),
+      meter_(meter),
       node_(std::move(node)),
       ids_(ids),
       places_(connections_max),
@@ -182,6 +183,8 @@ void HttpConnections::ReadRequests(ConnectionId id) {
       case RequestReader::Result::kNeedMore:
         return AwaitRestOfRequest(connection, was_in_body);
       case RequestReader::Result::kRefused:
+        meter_->OnResponse({connection->who.host, ""},
+                           registry::RequestClass::kWrite, reader.refusal());
         return RefuseAndClose(connection, reader.refusal());
       case RequestReader::Result::kRequest:
         Serve(connection, received);
@@ -218,6 +221,9 @@ void HttpConnections::Serve(Connection* connection,
   const bool input_ended = connection->input_ended;
   connection->state = State::kServing;
   connection->request = request;
+  connection->sender.name = connection->who.host;
+  connection->sender.account.clear();
+  connection->counted_as = HttpMeter::ClassOf(received.request);
   connection->keep_alive = received.request.keep_alive;
   connection->head = received.request.method == "HEAD";
   connection->http_1_0 = received.http_1_0;
@@ -252,10 +258,13 @@ void HttpConnections::Respond(RequestId id, const HttpResponse& response) {
     // A refusal is better than a response that breaks off.
     ChargeResults(id, response.body.size());
     if (ChooseVictim(connection->id) == connection->id.value()) {
-      ++refusals_;
+      CountRefusal(connection, registry::kClientHoldsTooMuch);
       return RefuseAndClose(
           connection, RefusalFor(*connection, registry::kClientHoldsTooMuch));
     }
+  }
+  if (connection->counted_as.has_value()) {
+    meter_->OnResponse(connection->sender, *connection->counted_as, response);
   }
   Send(connection, EncodeResponse(response, Sender(), connection->keep_alive,
                                   connection->head));
@@ -378,9 +387,11 @@ void HttpConnections::Charge(Connection* connection) {
 }
 
 bool HttpConnections::Admit(RequestId id, const MemoryClaim& claim,
-                            const registry::HttpRequest& request) {
+                            const registry::HttpRequest& request,
+                            std::string_view account) {
   Connection* connection = Find(id);
   if (connection == nullptr) return false;
+  connection->sender.account = account;
   connection->claim = claim;
   connection->request_bytes = request.target.size() + request.body.size();
   Charge(connection);
@@ -496,11 +507,19 @@ HttpResponse HttpConnections::RefusalFor(const Connection& connection,
       "prefix=PREFIX, or read it in pages");
 }
 
+void HttpConnections::CountRefusal(Connection* connection,
+                                   std::string_view why) {
+  ++refusals_;
+  meter_->OnMemoryRefusal({connection->who.host, connection->sender.account},
+                          why);
+  connection->counted_as.reset();
+}
+
 void HttpConnections::Revoke(Connection* connection, std::string_view why) {
   if (connection->output_bytes > 0 && transport_->Unsent(connection->id) == 0) {
     return Charge(connection);  // Its client has just read the output.
   }
-  ++refusals_;
+  CountRefusal(connection, why);
   transport_->Wake();  // Deadlines change, possibly outside a turn.
   if (connection->output_bytes > 0 || connection->may_have_effect) {
     return Abort(connection);

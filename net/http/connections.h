@@ -19,6 +19,7 @@
 #include "net/http/cluster_ids.h"
 #include "net/http/connection_slots.h"
 #include "net/http/encode.h"
+#include "net/http/http_meter.h"
 #include "net/http/request.h"
 #include "net/runtime/tcp_transport.h"
 #include "raft/base/types.h"
@@ -59,8 +60,9 @@ class HttpConnections {
   };
 
   // `transport` has TcpOptions::half_close. The pointers outlive this.
-  HttpConnections(TcpTransport* transport, Handler* handler, std::string node,
-                  const FrontIds* ids, size_t connections_max);
+  HttpConnections(TcpTransport* transport, Handler* handler, HttpMeter* meter,
+                  std::string node, const FrontIds* ids,
+                  size_t connections_max);
 
   // Called by the transport; see TurnHandler.
   void OnTime(raft::Time now);
@@ -88,7 +90,7 @@ class HttpConnections {
   // Charges a request to its client. Returns false if it was refused. Until
   // then, a request is exempt.
   bool Admit(RequestId id, const MemoryClaim& claim,
-             const registry::HttpRequest& request);
+             const registry::HttpRequest& request, std::string_view account);
   // Call it before Admit. If it returns false, the caller must serve a renewal
   // instead of the `hold`, and a refusal replaces that renewal's response.
   bool HasRoomForHold(RequestId id, const MemoryClaim& claim,
@@ -141,6 +143,9 @@ class HttpConnections {
     bool input_ended = false;
     // These describe the current request.
     RequestId request;
+    HttpMeter::Sender sender;
+    // nullopt: the response is not to be counted.
+    std::optional<registry::RequestClass> counted_as;
     bool keep_alive = true;
     bool head = false;
     bool http_1_0 = false;
@@ -180,6 +185,7 @@ class HttpConnections {
   void Shed(registry::ConnectionId newcomer);
   registry::HttpResponse RefusalFor(const Connection& connection,
                                     std::string_view why) const;
+  void CountRefusal(Connection* connection, std::string_view why);
   // May destroy `connection`.
   void Revoke(Connection* connection, std::string_view why);
   void FinishRequest(Connection* connection);
@@ -191,6 +197,7 @@ class HttpConnections {
 
   TcpTransport* const transport_;
   Handler* const handler_;
+  HttpMeter* const meter_;
   const std::string node_;
   const FrontIds* const ids_;
   ConnectionSlots places_;

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
@@ -21,6 +20,7 @@
 #include "net/http/connections.h"
 #include "net/http/dispatcher_host.h"
 #include "net/http/header_checks.h"
+#include "net/http/http_meter.h"
 #include "net/http/local_routes.h"
 #include "net/http/member_survey.h"
 #include "net/http/subscriptions.h"
@@ -115,7 +115,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
         calls_(&clients_),
         self_(options.data_dir, options.release, options.syncs, Now()),
         survey_(&loop_, &self_, options.access.to_members),
-        connections_(&transport_, this, options.node, &ids_,
+        connections_(&transport_, this, &meter_, options.node, &ids_,
                      options.connections_max),
         dispatcher_(&connections_, &clients_, &self_, options.lease_only,
                     [this] { transport_.Wake(); }),
@@ -157,6 +157,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   void Tell(NodeMetrics figures) {
     loop_.Post([this, figures = std::move(figures)]() mutable {
       ListenerFigures own = transport_.FiguresOf(registry::Listener::kClient);
+      meter_.Publish(own.refused + transport_.counters().accept_failed);
       own.refused += turned_away_;
       figures.listeners.emplace_back("http", own);
       figures.denials.wrong_secret += wrong_secrets_;
@@ -172,11 +173,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
       self_.Hear(std::move(figures), Now());
     });
   }
-  registry::HttpLoad TakeLoad() {
-    // The node's thread never waits; it gets these requests the next time.
-    const std::unique_lock lock(load_mutex_, std::try_to_lock);
-    return lock ? std::exchange(load_, {}) : registry::HttpLoad();
-  }
+  registry::HttpLoad TakeLoad() { return meter_.TakeLoad(); }
   bool AwaitsFigures() const { return admission_.waiting(); }
   void SetHosts(std::vector<std::string> hosts) {
     loop_.Post([this, hosts = std::move(hosts)]() mutable {
@@ -199,6 +196,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   const std::string& address() const { return address_; }
 
   void OnTime(raft::Time now) override {
+    meter_.OnTime(now);
     connections_.OnTime(now);
     admission_.OnTime();
     dispatcher_.OnTime();
@@ -264,13 +262,6 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
                         : MemoryClaim::Kind::kOther};
   }
 
-  void CountRequest(const OtherSide& who, std::string_view account) {
-    const std::lock_guard lock(load_mutex_);
-    ++load_.requests;
-    if (connections_.full()) ++load_.refused;
-    load_.clients.Add(who.host, 1, account);
-  }
-
   void OnRequest(HttpRequestId id, const ReceivedRequest& received,
                  const OtherSide& who) override {
     const HttpRequest& request = received.request;
@@ -302,18 +293,17 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     }
     std::string_view account;
     const SecretStatus secret = admission_.StatusOf(request.secret, &account);
-    CountRequest(who, account);
+    meter_.OnRequest(who.host, account, connections_.full());
     if (connections_.full()) {
       ++turned_away_;
       return connections_.RespondAndClose(
-          id, registry::ErrorResponse(
-                  registry::Error::kUnavailable,
-                  "this member has no room for more connections"));
+          id, registry::ErrorResponse(registry::Error::kUnavailable,
+                                      HttpMeter::kNoRoomForConnections));
     }
     const MemoryClaim claim{
         PayerOf(secret == SecretStatus::kAccount ? account : "", who.host),
         KindOfClaim(request, *target, request.body.size())};
-    if (!connections_.Admit(id, claim, request)) return;
+    if (!connections_.Admit(id, claim, request, account)) return;
     if (const auto page = ServeErrorPage(request, *target)) {
       return connections_.Respond(id, *page);
     }
@@ -495,6 +485,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   HttpCalls calls_;
   NodeHealth self_;
   MemberSurvey survey_;
+  HttpMeter meter_;
   HttpConnections connections_;
   DispatcherHost dispatcher_;
   HttpSubscriptions subscriptions_;
@@ -502,8 +493,6 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   std::map<HttpRequestId, PendingRequest> unconfirmed_;  // see ConfirmCluster
   uint64_t turned_away_ = 0;  // because all places were taken
   uint64_t wrong_secrets_ = 0;
-  std::mutex load_mutex_;
-  registry::HttpLoad load_;
   std::function<void()> calls_finished_;
   raft::Time finish_calls_by_ = raft::Time::Never();
   std::thread thread_;

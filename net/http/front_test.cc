@@ -13,6 +13,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "net/http/connection_slots.h"
+#include "net/http/http_meter.h"
 #include "net/runtime/address.h"
 
 namespace raregistry::net {
@@ -233,6 +234,10 @@ TEST_F(FrontMemoryTest, AGreedySubscriberMakesRoom) {
   }
   EXPECT_LT(Metric("bytes"), 30U << 20);
   EXPECT_EQ(Metric("refusals_total"), 4U);
+  // The front's thread has published these, and may still hold their lock.
+  uint64_t published = 0;
+  while (published < 4) published += front_->TakeLoad().memory_refusals;
+  EXPECT_EQ(published, 4U);
   for (const auto& visitor : visitors_) visitor->Reset();
   while (Metric("bytes") > 500'000) {  // The connections of Metric remain.
   }
@@ -293,6 +298,44 @@ TEST(HttpFrontTest, IdleConnectionsOfTheLargestClientMakeRoom) {
     visitors[kept]->Ask("/livez");
     EXPECT_THAT(visitors[kept]->Hear(), HasSubstr("200 OK"));
   }
+}
+
+TEST(HttpMeterTest, ReportsOnlyFailuresThatLast) {
+  using registry::Error;
+  HttpMeter meter;
+  const auto respond = [&](const char* from, const char* method,
+                           const char* target,
+                           const registry::HttpResponse& response) {
+    if (const auto request = HttpMeter::ClassOf({method, target})) {
+      meter.OnResponse({from, ""}, *request, response);
+    }
+  };
+  const auto missing = registry::ErrorResponse(Error::kNotFound, "registry");
+  for (int64_t second = 1; second <= 10; ++second) {
+    meter.OnTime(raft::Time(second * 1'000'000));
+    respond("writer", "PUT", "/v1/names/r/k", missing);
+    respond("reader", "GET", "/v1/names/r/k", missing);
+    respond("guest", "POST", "/v1/calls/t/k",
+            registry::ErrorResponse(Error::kPermissionDenied, "needs call"));
+    meter.OnMemoryRefusal({"greedy", ""}, registry::kClientHoldsTooMuch);
+    respond("fine", "GET", "/v1/names/r/k?wait=1s", missing);
+    respond("fine", "GET", "/favicon.ico", registry::Refusal(404, "no page"));
+    respond("fine", "POST", "/v1/calls/t/k", registry::HandlerRefusal("no"));
+    respond("fine", "POST", "/v1/names/r/k",
+            registry::ErrorResponse(Error::kConflict, "modified"));
+    respond("fine", "PUT", "/v1/names/r/k", registry::Refusal(400, "typo"));
+    for (int i = 0; i < 9; ++i) respond("fine", "PUT", "/v1/names/r/k", {});
+  }
+  meter.Publish(0);
+  const registry::HttpLoad load = meter.TakeLoad();
+  std::vector<std::string> rows;
+  for (const auto& row :
+       load.failing.value_or(std::vector<top::FailingRequests>())) {
+    rows.push_back(row.client() + " " + row.error());
+  }
+  EXPECT_THAT(rows, testing::ElementsAre("writer not_found", "reader not_found",
+                                         "guest permission_denied",
+                                         "greedy unavailable"));
 }
 
 TEST(PlacesTest, TheAddressWithMostConnectionsMakesRoom) {

@@ -43,10 +43,9 @@ const char* StallText(raft::Stall stall) {
 
 }  // namespace
 
-void ClusterLogger::Look(registry::Replica* replica, raft::Time begun,
-                         raft::Time now, bool catching_up) {
-  registry::LostSessions lost = replica->TakeLostSessions();
-  if (catching_up) lost = {};
+void ClusterLogger::Look(registry::Replica* replica,
+                         const registry::LostSessions& lost, raft::Time begun,
+                         raft::Time now) {
   sessions_.Write(lost, now, options_->log);
   for (registry::RefusedPeer& refused : replica->TakeRefused()) {
     if (options_->explain_refused == nullptr) continue;
@@ -85,6 +84,16 @@ void ClusterLogger::Look(registry::Replica* replica, raft::Time begun,
   LookAtLoad(replica->node(), begun, now);
   LookAtHealth(replica->node(), now);
   LookAtForwarding(now);
+}
+
+void ClusterLogger::LookAtHttp(const registry::HttpLoad& load, raft::Time now) {
+  if (load.memory_refusals == 0 || !IsWarningDue(now, &tell_http_memory_at_)) {
+    return;
+  }
+  options_->log.Warn(
+      "refusing HTTP requests because clients hold too much of the front end's "
+      "memory; `registryctl top` names a client that is refused for long. "
+      "Reduce its open requests, or raise memory_mib");
 }
 
 std::string ClusterLogger::HostOf(registry::ConnectionId connection) const {

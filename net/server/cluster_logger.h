@@ -17,6 +17,7 @@
 #include "net/tls/log_text.h"
 #include "raft/base/types.h"
 #include "registry/replica/replica.h"
+#include "registry/top/http_load.h"
 
 namespace raregistry::net {
 
@@ -33,9 +34,9 @@ class ClusterLogger {
 
   // Call this once per event-loop iteration. A problem is logged once, and only
   // if it lasts for a while, because scripts start nodes one after another.
-  // Sessions that end while the node is `catching_up` ended in the past.
-  void Look(registry::Replica* replica, raft::Time begun, raft::Time now,
-            bool catching_up);
+  void Look(registry::Replica* replica, const registry::LostSessions& lost,
+            raft::Time begun, raft::Time now);
+  void LookAtHttp(const registry::HttpLoad& load, raft::Time now);
   const LongTurns& long_turns() const { return long_turns_; }
   raft::Time NextDeadline() const;
 
@@ -85,6 +86,7 @@ class ClusterLogger {
   raft::Time tell_majority_at_;
   raft::Time tell_forwarding_at_;
   raft::Time tell_watches_at_;
+  raft::Time tell_http_memory_at_;
   LongTurns long_turns_;
   uint64_t watches_refused_ = 0;
   uint64_t snapshots_abandoned_ = 0;

@@ -62,6 +62,7 @@ std::span<char> FlightRecorder::TakeBlock() {
 
 void FlightRecorder::SaveLeftRecording() {
   if (shared_->contents().empty()) return;
+  crashes_ = shared_->NoteCrash(Now());
   const absl::StatusOr<registry::LastTurns> turns =
       registry::ReadLastTurns(shared_->contents());
   const raft::Time tried = shared_->save_attempt();

@@ -13,6 +13,7 @@
 #include <span>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "net/server/captured_recording.h"
 #include "net/server/log.h"
@@ -57,6 +58,9 @@ class FlightRecorder : private registry::Recorder::Host {
   void Stopped();
 
   void AddTo(registry::StatusReply* status) const;
+  // The last starts after a kill or crash, since the last clean stop. They are
+  // known after the first record.
+  const std::vector<raft::Time>& crashes() const { return crashes_; }
 
  private:
   std::span<char> TakeBlock() override;
@@ -77,6 +81,7 @@ class FlightRecorder : private registry::Recorder::Host {
   const Options options_;
   std::optional<SharedMemory> shared_;
   std::unique_ptr<uint64_t[]> own_;  // if there is no shared memory
+  std::vector<raft::Time> crashes_;
   registry::Recorder recorder_;
   bool disputed_ = false;  // as of the last check
   raft::Time asked_at_;    // the last client request that was honored

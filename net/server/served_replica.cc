@@ -22,11 +22,26 @@ void DescribeCertificates(const ServerGates& gates, top::Upkeep* out) {
   out->set_certificate_seconds_left(first_end == now ? -1 : first_end - now);
 }
 
+// Other failed handshakes include the probes of load balancers.
+uint64_t RejectedClientCertificates(const ServerGates& gates) {
+  uint64_t count = 0;
+  for (const auto& [listener, figures] : gates.figures()) {
+    if (listener == "peer") continue;
+    for (const Handshake result :
+         {Handshake::kExpired, Handshake::kRevoked, Handshake::kUntrusted,
+          Handshake::kWrongName}) {
+      count += figures.handshakes[static_cast<size_t>(result)];
+    }
+  }
+  return count;
+}
+
 }  // namespace
 
 void ServedReplica::Measure(const TcpTransport* transport,
                             const DurationHistogram* syncs,
-                            const std::unique_ptr<ServerGates>* gates) {
+                            const std::unique_ptr<ServerGates>* gates,
+                            std::vector<raft::Time> crashes) {
   const auto address_of = [transport](registry::ConnectionId client) {
     return transport->WhoIs(client).host;
   };
@@ -37,8 +52,19 @@ void ServedReplica::Measure(const TcpTransport* transport,
     out->set_files_rejected(!config_current_);
     DescribeCertificates(**gates, out);
   };
+  const auto rejections = [transport, gates] {
+    const TcpCounters& counters = transport->counters();
+    return registry::NodeMeter::Rejections{
+        counters.accept_refused + counters.accept_failed,
+        RejectedClientCertificates(**gates)};
+  };
   top_ = registry::NodeMeter::Create(&replica_->node(),
-                                     {address_of, totals, upkeep}, Now());
+                                     {.address_of = address_of,
+                                      .syncs = totals,
+                                      .upkeep = upkeep,
+                                      .rejections = rejections,
+                                      .crashes = std::move(crashes)},
+                                     Now());
   replica_->SetMeter(top_.get());
 }
 

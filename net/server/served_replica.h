@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "net/http/front.h"
 #include "net/runtime/event_loop.h"
@@ -45,7 +46,8 @@ class ServedReplica : public TurnHandler {
   }
   // Starts the measurements for `registryctl top`. Call this after Serve.
   void Measure(const TcpTransport* transport, const DurationHistogram* syncs,
-               const std::unique_ptr<ServerGates>* gates);
+               const std::unique_ptr<ServerGates>* gates,
+               std::vector<raft::Time> crashes);
   void StopListening() { listening_ = false; }
   void GuardPeers(TcpTransport* transport, const TlsSettings& settings,
                   const Log& log) {
@@ -146,8 +148,11 @@ class ServedReplica : public TurnHandler {
     // Flush now, because the last iterations matter most if the node is killed.
     if (trace_ != nullptr) trace_->Flush();
     const raft::Time now = Now();
+    registry::LostSessions lost = replica_->TakeLostSessions();
+    top_->Add(lost);
     top_->OnTurnEnd(now);
-    logger_->Look(replica_, turn_begun_, now, health_->was_catching_up());
+    if (health_->was_catching_up()) lost = {};  // They ended in the past.
+    logger_->Look(replica_, lost, turn_begun_, now);
     if (front_ != nullptr) {
       meter_.OnTurnEnd(replica_->node().raft(), turn_begun_, now);
     }
@@ -264,7 +269,9 @@ class ServedReplica : public TurnHandler {
         figures.round_trips.emplace_back(peer.id, *time);
       }
     }
-    top_->Add(front_->TakeLoad());
+    const registry::HttpLoad http = front_->TakeLoad();
+    top_->Add(http);
+    logger_->LookAtHttp(http, told_at_);
     front_->Tell(std::move(figures));
   }
   // Copies the accounts without their sessions. There may be a million

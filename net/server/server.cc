@@ -301,7 +301,8 @@ absl::Status Server::Impl::Boot() {
         recordings.Hear(event, effects);
       });
   served.Serve(replica.get(), &narrator, trace.get(), past.get());
-  served.Measure(&transport, &syncs, &gates);
+  served.Measure(&transport, &syncs, &gates,
+                 recorder ? recorder->crashes() : std::vector<raft::Time>());
   if (front != nullptr) served.ShowTo(front.get(), &gates);
   served.GuardPeers(&transport, gates->settings(), options.log);
   served.HideSecrets(&transport, options.replica.handshake);

@@ -20,6 +20,7 @@ void SessionLog::Write(const registry::LostSessions& lost, raft::Time now,
   unlisted_sessions_ += lost.sessions;
   unlisted_names_ += lost.names;
   for (const registry::SessionDeparture& one : lost.listed) {
+    if (one.cause == registry::RemovalCause::kEvicted) continue;
     if (one.cause == registry::RemovalCause::kExpired) {
       TellSimulation(SimulationEvent::kLeaseExpired, one.session.value());
     }

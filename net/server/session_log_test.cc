@@ -14,6 +14,7 @@ TEST(SessionLogTest, ListsTenSessionsAndCountsTheRest) {
   const Log log(
       [&lines](Severity, const std::string& line) { lines.push_back(line); });
   registry::LostSessions lost;
+  lost.Add({.cause = registry::RemovalCause::kEvicted, .names = 1});
   for (int i = 0; i < 25; ++i) {
     lost.Add({registry::SessionId(5),
               registry::Revision(9),

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <array>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -26,6 +27,9 @@ constexpr std::string_view kPrefix = "raregistry-";
 // Before the memory stands the path of the directory that it belongs to.
 constexpr size_t kOwnerBytes = 4096;
 constexpr size_t kSaveAttemptAt = kOwnerBytes - sizeof(int64_t);
+// Release 1.6 fills this place with zeros.
+using CrashMicros = std::array<int64_t, 8>;
+constexpr size_t kCrashesAt = kSaveAttemptAt - sizeof(CrashMicros);
 
 absl::Status Failed(std::string_view what, const std::string& path) {
   const int error = errno;
@@ -152,7 +156,7 @@ absl::Status SharedMemory::Reserve(size_t bytes) {
   errno = posix_fallocate(file_, 0, size);
   if (errno != 0) return Failed("reserve", path_);
   absl::Status status = Map(bytes);
-  if (status.ok()) std::strncpy(pages_, owner_.c_str(), kSaveAttemptAt - 1);
+  if (status.ok()) std::strncpy(pages_, owner_.c_str(), kCrashesAt - 1);
   return status;
 }
 
@@ -216,6 +220,18 @@ raft::Time SharedMemory::save_attempt() const {
 void SharedMemory::set_save_attempt(raft::Time time) {
   const int64_t micros = time.micros();
   std::memcpy(pages_ + kSaveAttemptAt, &micros, sizeof(micros));
+}
+
+std::vector<raft::Time> SharedMemory::NoteCrash(raft::Time now) {
+  CrashMicros micros = {now.micros()};
+  std::memcpy(&micros[1], pages_ + kCrashesAt,
+              sizeof(micros) - sizeof(int64_t));
+  std::memcpy(pages_ + kCrashesAt, micros.data(), sizeof(micros));
+  std::vector<raft::Time> times;
+  for (const int64_t one : micros) {
+    if (one != 0) times.emplace_back(one);
+  }
+  return times;
 }
 
 void SharedMemory::Remove() const { unlink(path_.c_str()); }

@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "raft/base/types.h"
@@ -42,6 +43,9 @@ class SharedMemory {
   // require that the contents are not empty.
   raft::Time save_attempt() const;
   void set_save_attempt(raft::Time time);
+  // Notes that a process has found a killed process's contents at `now`.
+  // Returns the last few such times. Requires that the contents are not empty.
+  std::vector<raft::Time> NoteCrash(raft::Time now);
   // Extends the file. Only a later Open includes the bytes in its contents.
   absl::Status Append(std::string_view bytes);
   // Deletes the file, so that nothing is left for the next process.

@@ -369,6 +369,8 @@ HttpResponse Problem(int status, std::string_view error,
   HttpResponse response{.status = status, .type = "application/problem+json"};
   response.body = json.Take() + "\n";
   response.headers.emplace_back("Raregistry-Error", std::string(error));
+  response.error = ErrorFromString(error).value_or(Error::kInvalid);
+  response.cause = detail.empty() ? title : detail;
   if (status == 401) {
     response.headers.emplace_back("WWW-Authenticate", "Bearer");
   }

@@ -26,6 +26,9 @@ struct HttpResponse {
   std::string type{kJsonType};
   std::string body;
   std::vector<std::pair<std::string, std::string>> headers;
+  // For measurements: the error, and its detail or else its title.
+  Error error = Error::kOk;
+  std::string cause = {};
 };
 
 HttpResponse JsonResponse(JsonWriter* json);

@@ -42,10 +42,7 @@ void Node::FollowState() {
 void Node::FollowChanges() {
   removals_.Follow(state_, limits().Batch(RemovalLog::kKeptMax));
   for (const SessionDeparture& departure : state_.departures()) {
-    if (departure.cause != RemovalCause::kExited &&
-        departure.cause != RemovalCause::kEvicted) {
-      lost_sessions_.Add(departure);
-    }
+    if (departure.cause != RemovalCause::kExited) lost_sessions_.Add(departure);
   }
   watches_.FollowChanges(&state_, &budget_);
 }

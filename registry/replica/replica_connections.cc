@@ -354,6 +354,7 @@ void ReplicaConnections::OnHello(ConnectionId id, Connection* connection,
       return RefusePeer(id, connection, hello, refusal);
     }
   } else if (!AdmitClient(id, connection, hello.role)) {
+    if (meter_) meter_->OnTurnedAway(hello.client_name);
     return;
   }
   SetDeadline(id, connection, raft::Time::Never());
@@ -431,6 +432,7 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
                                      const raft::Hello& hello) {
   refused_why_[hello.node.slot] = raft::Refusal::kNone;
   founding_->Greeted(hello.node, hello.introduction);
+  if (meter_) meter_->OnPeerHello(hello.node, hello.boot);
   if (std::exchange(memory_[hello.node.slot], hello.memory) != hello.memory) {
     replica_->Step(MemberMemory{hello.node, hello.memory});
   }

@@ -205,6 +205,8 @@ void ReplicaConnections::OnPeerMessage(ConnectionId id, Connection* connection,
       raft_heard_at_[peer.node] =
           stands ? raft::Time::Never() : replica_->now();
     }
+    const auto* vote = std::get_if<raft::VoteRequest>(&receive.message);
+    if (vote != nullptr && meter_) meter_->OnVoteRequest(*vote);
     replica_->Step(std::move(receive));
   } else if (peer.introduction.stage == raft::Stage::kFounder &&
              founding_->introduction().stage == raft::Stage::kMember &&
@@ -343,8 +345,7 @@ void ReplicaConnections::QueueToFounders(const raft::FounderSays& says) {
 }
 
 void ReplicaConnections::QueueToClient(Reply* reply, size_t host_bytes) {
-  const auto* failure = std::get_if<Failure>(&reply->response.body);
-  if (failure && meter_) meter_->OnFailure(*failure);
+  if (meter_) meter_->OnResponse(*reply);
   AddDirections(&reply->response);
   if (IsForwarded(reply->connection)) {
     return QueueToRemoteClient(reply, host_bytes);

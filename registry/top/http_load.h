@@ -4,7 +4,10 @@
 #define RAREGISTRY_REGISTRY_TOP_HTTP_LOAD_H_
 
 #include <cstdint>
+#include <optional>
+#include <vector>
 
+#include "raregistry/registry/top/top.pb.h"
 #include "registry/top/ranking.h"
 
 namespace raregistry::registry {
@@ -12,7 +15,11 @@ namespace raregistry::registry {
 struct HttpLoad {
   uint64_t requests = 0;
   uint64_t refused = 0;  // for lack of connections
-  Ranking clients;       // by address, labeled with the account
+  uint64_t failed = 0;   // including all refusals
+  uint64_t memory_refusals = 0;
+  Ranking clients;  // by address, labeled with the account
+  // If present, this replaces the previous list.
+  std::optional<std::vector<top::FailingRequests>> failing = std::nullopt;
 };
 
 }  // namespace raregistry::registry

@@ -1,6 +1,6 @@
 // NodeMeter measures one node, keeps the reports of its hosts, and responds to
 // StatusRequest::top. Its memory is constant, apart from one small entry for
-// each open connection.
+// each open connection and each renewed session.
 #ifndef RAREGISTRY_REGISTRY_TOP_NODE_METER_H_
 #define RAREGISTRY_REGISTRY_TOP_NODE_METER_H_
 
@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "registry/node/node.h"
 #include "registry/replica/replica_meter.h"
@@ -26,6 +27,11 @@ class NodeMeter : public ReplicaMeter {
     uint64_t count = 0;
     uint64_t micros = 0;
   };
+  // Connections that never reached the replica, since the start.
+  struct Rejections {
+    uint64_t at_limit = 0;
+    uint64_t certificates = 0;
+  };
   // What only the node's host knows. Each may be null.
   struct Sources {
     std::function<std::string(ConnectionId)> address_of = {};
@@ -34,6 +40,9 @@ class NodeMeter : public ReplicaMeter {
     std::function<Durations()> syncs = {};
     // Describes the certificates and the configuration.
     std::function<void(top::Upkeep*)> upkeep = {};
+    std::function<Rejections()> rejections = {};
+    // When this node was last restarted after a crash.
+    std::vector<raft::Time> crashes = {};
   };
 
   // `node` outlives the meter. Pass the meter to Replica::SetMeter.
@@ -41,7 +50,8 @@ class NodeMeter : public ReplicaMeter {
                                            raft::Time now);
   virtual ~NodeMeter() = default;
 
-  // Call this after Replica::OnTurnEnd.
+  // Call these two in this order, after Replica::OnTurnEnd.
+  virtual void Add(const LostSessions& lost) = 0;
   virtual void OnTurnEnd(raft::Time now) = 0;
   virtual void Add(const HttpLoad& load) = 0;
   // The number of connections and host reports, for checkers.

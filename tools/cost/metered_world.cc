@@ -245,9 +245,9 @@ class MeteredWorld::Host : public registry::Transport,
       }
       for (const auto& call : posted) call(replica_.get());
       replica_->OnTurnEnd();
+      top_->Add(replica_->TakeLostSessions());
       top_->OnTurnEnd(world_->now_);
       replica_->TakeAudited();
-      replica_->TakeLostSessions();
     }
     CHECK(!replica_->halted());
     return account_->work() - before;

@@ -312,6 +312,43 @@ void ReportsAndViewers(World* world, int size) {
   }
 }
 
+// Every lock has a waiter, and the last one has two. Reports must find that
+// lock within a few seconds, without visiting all queues in one turn.
+void LockQueuesAndViewer(World* world, int size) {
+  Client* holder = world->NewSession();
+  Client* waiter = world->NewSession();
+  std::vector<std::string> keys(size);
+  for (std::string& key : keys) {
+    key = world->NewKey();
+    world->Send(holder, registry::Register{kUnique, key, "v"});
+  }
+  world->Wait();
+  for (const std::string& key : keys) {
+    world->Send(waiter, registry::Claim{kUnique, key, "v"});
+  }
+  world->Send(waiter, registry::Claim{kUnique, keys.back(), "v", 1});
+  world->Measure();
+  world->LetPass(raft::Millis(17'000));
+  world->Wait();
+  const auto has_longest = [](const registry::ClientResponse& response) {
+    top::NodeReport report;
+    CHECK(report.ParseFromString(
+        std::get<registry::StatusReply>(response.body).top));
+    CHECK(report.lock_queues_size() > 0 &&
+          report.lock_queues(0).waiters() == 2);
+  };
+  world->Send(holder, registry::StatusRequest{.top = true},
+              {.then = has_longest});
+}
+
+// The meter follows each of these failures.
+void FailingWrites(World* world, int size) {
+  Flood(world, size, [=](Client* client, int) {
+    world->Send(client, registry::Register{"missing", "k", "v"},
+                {registry::Error::kNotFound});
+  });
+}
+
 // Each short command has the holder's value in its reply, which is kept.
 void LargeReplies(World* world, int size) {
   world->Do(world->NewSession(),
@@ -376,6 +413,8 @@ std::vector<Row> OtherRows() {
       {"flood/keep_alives", KeepAliveFlood, {30'000, 300'000}},
       {"flood/status", StatusFlood, {2'000, 20'000}},
       {"flood/top", ReportsAndViewers, {1'500, 5'000}},
+      {"flood/failures", FailingWrites, {10'000, 100'000}},
+      {"top/lock_queues", LockQueuesAndViewer, {10'000, 60'000}},
       {"flood/large_replies", LargeReplies, {1'000, 10'000}},
       {"flood/stale_lookups", StaleLookups, {100, 1'000}},
   };

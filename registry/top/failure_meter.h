@@ -1,0 +1,86 @@
+// FailureMeter finds the requests that keep failing, or that a limit keeps
+// refusing. It follows a client only after a failure, and its memory is
+// bounded. A node has one for binary requests, and one in its HTTP front end.
+#ifndef RAREGISTRY_REGISTRY_TOP_FAILURE_METER_H_
+#define RAREGISTRY_REGISTRY_TOP_FAILURE_METER_H_
+
+#include <array>
+#include <compare>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "raft/base/types.h"
+#include "raregistry/registry/top/top.pb.h"
+#include "registry/protocol/error.h"
+
+namespace raregistry::registry {
+
+enum class RequestClass : uint8_t {
+  kWrite,
+  kRead,
+  kWait,  // a read that may wait for its registry to appear
+  kCall,  // over HTTP; the caller's own meter judges its result
+};
+
+using FailureCause = top::FailingRequests::Cause;
+
+// Returns NONE for an ordinary result, such as a lost race or a redirection.
+FailureCause CauseOfFailure(Error error, std::string_view detail,
+                            RequestClass request);
+
+class FailureMeter {
+ public:
+  struct Sender {
+    std::string name;
+    std::string account;
+    auto operator<=>(const Sender&) const = default;
+  };
+
+  // While this is true, OnRequests does nothing.
+  bool idle() const { return idle_; }
+  // Counts requests, whatever their results.
+  void OnRequests(const Sender& sender, uint64_t writes, uint64_t reads);
+  // `cause` is not NONE.
+  void OnFailure(FailureCause cause, const Sender& sender,
+                 Error error = Error::kOk, std::string_view detail = {},
+                 uint64_t count = 1);
+  // Call this about once a second, or more often.
+  void Advance(raft::Time now);
+  std::vector<top::FailingRequests> Sustained() const;
+
+ private:
+  static constexpr size_t kSecondsKept = 30;
+
+  struct Second {
+    uint64_t requests = 0;  // 0 if their number does not matter
+    uint64_t failed = 0;
+  };
+  // Failures that follow each other closely.
+  struct Streak {
+    std::array<Second, 1 + kSecondsKept> seconds;  // the current second first
+    uint64_t age = 0;                              // in seconds
+    // The winners of two majority votes.
+    Error error = Error::kOk;
+    std::string detail;
+    uint64_t error_votes = 0;
+    Sender sender;
+    uint64_t sender_votes = 0;
+
+    uint64_t RecentFailures() const;
+    bool IsSustained() const;
+  };
+
+  // By cause. A limit has one streak for all senders.
+  std::array<std::map<Sender, Streak>, top::FailingRequests::Cause_ARRAYSIZE>
+      streaks_;
+  raft::Time second_begun_;
+  bool idle_ = true;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_TOP_FAILURE_METER_H_

@@ -1,0 +1,116 @@
+#include "registry/top/program_meter.h"
+
+#include <algorithm>
+#include <functional>
+#include <utility>
+
+#include "raft/base/digest.h"
+#include "registry/top/ranking.h"
+#include "registry/top/recent_events.h"
+
+namespace raregistry::registry {
+namespace {
+
+constexpr size_t kLostProgramsMax = 256;
+constexpr int kLostProgramRowsMax = 20;
+constexpr size_t kSweptPerSecond = 64;
+
+}  // namespace
+
+bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
+                               raft::Time now) {
+  auto found = renewed_.find(request.session);
+  if (found != renewed_.end() && found->second.regular) return true;
+  const Session* open = node_.state().FindSession(request.session);
+  if (open == nullptr) return false;
+  if (found == renewed_.end()) {
+    raft::Digest nonce;
+    nonce.AddText(open->nonce());
+    found =
+        renewed_.emplace(request.session, Renewals{nonce.value(), now}).first;
+    sweep_owed_ += 2;  // so that the sweep outruns any stream of new sessions
+  }
+  // An HTTP front end also sends keep-alives while it registers names. Only a
+  // program's own keep-alives have an acknowledgement or a grace period.
+  Renewals& renewals = found->second;
+  renewals.regular = request.acknowledged != Sequence() ||
+                     request.grace.has_value() ||
+                     (now - renewals.first).value() >= open->ttl().value() / 4;
+  return renewals.regular;
+}
+
+void ProgramMeter::Sweep() {
+  auto next = renewed_.upper_bound(swept_);
+  for (size_t left = std::min(std::exchange(sweep_owed_, 0), renewed_.size());
+       left > 0; --left) {
+    if (next == renewed_.end()) next = renewed_.begin();
+    swept_ = next->first;
+    if (node_.state().HasSession(swept_)) {
+      ++next;
+    } else {
+      next = renewed_.erase(next);
+    }
+  }
+}
+
+void ProgramMeter::OnLost(const SessionDeparture& lost, raft::Time now) {
+  // Any other node may be applying old entries.
+  const raft::Raft& raft = node_.raft();
+  if (raft.role() != raft::Role::kLeader || !raft.KnowsTermAt(lost.revision) ||
+      raft.TermAt(lost.revision) != raft.term()) {
+    return;
+  }
+  // A session that nobody renews is meant to expire, or to be ended by others.
+  // curl, which names no program, releases a name by closing its connection.
+  const auto renewed = renewed_.find(lost.session);
+  const bool named = !lost.identity.program.empty();
+  const bool disconnected = lost.cause == RemovalCause::kDisconnected;
+  const bool regular = renewed != renewed_.end() && renewed->second.regular;
+  if (disconnected ? !named : !regular) return;
+  if (!named && lost.cause != RemovalCause::kExpired) return;
+  const Program program =
+      named ? Program(Ranking::Shortened(DisplayName(lost.identity)), 0)
+            : Program("", renewed->second.nonce_digest);
+  if (losses_.size() == kLostProgramsMax && !losses_.contains(program)) {
+    losses_.erase(std::ranges::min_element(
+        losses_, {}, [](const auto& entry) { return entry.second.back().at; }));
+  }
+  std::vector<Loss>& losses = losses_[program];
+  // Only a successor's end repeats a loss. A deploy ends many instances that
+  // ran together, and a program may have two sessions.
+  if (!losses.empty() && lost.session.value() < losses.back().ended.value()) {
+    return;
+  }
+  KeepRecent(Loss{lost.session, lost.revision,
+                  lost.cause == RemovalCause::kExpired, now},
+             &losses);
+}
+
+void ProgramMeter::OnSecond(raft::Time now) {
+  sweep_owed_ += kSweptPerSecond;
+  std::erase_if(losses_, [now](const auto& entry) {
+    return now - entry.second.back().at > kEventMemory;
+  });
+}
+
+void ProgramMeter::AddTo(raft::Time now, top::NodeReport* out) const {
+  std::multimap<size_t, const Program*, std::greater<>> worst;
+  for (const auto& [program, losses] : losses_) {
+    worst.emplace(losses.size(), &program);
+  }
+  for (const auto& [count, id] : worst) {
+    if (out->lost_programs_size() == kLostProgramRowsMax) return;
+    top::LostProgram* program = out->add_lost_programs();
+    program->set_name(id->first);
+    for (const Loss& loss : losses_.at(*id)) {
+      if (now - loss.at > kEventMemory) continue;
+      top::LostProgram::Loss* added = program->add_losses();
+      added->set_session(loss.session.value());
+      added->set_revision(loss.ended.value());
+      added->set_age_micros((now - loss.at).value());
+      added->set_expired(loss.expired);
+    }
+  }
+}
+
+}  // namespace raregistry::registry

@@ -1,0 +1,62 @@
+// ProgramMeter remembers which programs have recently lost a session with names
+// while this node led. It keeps 32 bytes for each session that it has seen
+// renewed, and a bounded table of programs.
+#ifndef RAREGISTRY_REGISTRY_TOP_PROGRAM_METER_H_
+#define RAREGISTRY_REGISTRY_TOP_PROGRAM_METER_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/btree_map.h"
+#include "raregistry/registry/top/top.pb.h"
+#include "registry/node/node.h"
+
+namespace raregistry::registry {
+
+class ProgramMeter {
+ public:
+  explicit ProgramMeter(const Node* node) : node_(*node) {}
+
+  // Returns whether the session is known to be renewed.
+  bool OnKeepAlive(const KeepAliveRequest& request, raft::Time now);
+  void OnLost(const SessionDeparture& lost, raft::Time now);
+  // The sessions that ended in this turn have been passed to OnLost.
+  void OnTurnEnd() {
+    if (sweep_owed_ > 0) Sweep();
+  }
+  void OnSecond(raft::Time now);
+  void AddTo(raft::Time now, top::NodeReport* out) const;
+
+ private:
+  // "program@machine", or else the digest of a nonce, which an HTTP client uses
+  // again for its next session.
+  using Program = std::pair<std::string, uint64_t>;
+  struct Renewals {
+    uint64_t nonce_digest = 0;
+    raft::Time first;
+    bool regular = false;
+  };
+  struct Loss {
+    SessionId session;
+    Revision ended;
+    bool expired = false;
+    raft::Time at;
+  };
+
+  void Sweep();
+
+  const Node& node_;
+  // Sweep removes the sessions that have ended.
+  absl::btree_map<SessionId, Renewals> renewed_;
+  SessionId swept_;
+  size_t sweep_owed_ = 0;
+  std::map<Program, std::vector<Loss>> losses_;
+};
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_TOP_PROGRAM_METER_H_

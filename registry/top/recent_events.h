@@ -1,0 +1,25 @@
+// What meters and checks share about rare events, such as restarts.
+#ifndef RAREGISTRY_REGISTRY_TOP_RECENT_EVENTS_H_
+#define RAREGISTRY_REGISTRY_TOP_RECENT_EVENTS_H_
+
+#include <cstddef>
+#include <vector>
+
+#include "raft/base/types.h"
+
+namespace raregistry::registry {
+
+// Older events are neither reported nor counted.
+inline constexpr raft::Duration kEventMemory = raft::Millis(180'000);
+
+// Appends the event, and keeps only the newest events.
+template <typename Event>
+void KeepRecent(const Event& event, std::vector<Event>* events) {
+  constexpr size_t kEventsMax = 16;
+  if (events->size() == kEventsMax) events->erase(events->begin());
+  events->push_back(event);
+}
+
+}  // namespace raregistry::registry
+
+#endif  // RAREGISTRY_REGISTRY_TOP_RECENT_EVENTS_H_
