@@ -11,13 +11,13 @@ namespace raregistry::registry {
 
 // Whether the viewer asked another node to relay its request to the member.
 // kDeclined means that the other node could not do so.
-enum class Detour : uint8_t { kNone, kRelayed, kDeclined };
+enum class RelayOutcome : uint8_t { kNone, kRelayed, kDeclined };
 
 struct MemberReport {
   MemberStatus member;
   std::optional<StatusReply> status = std::nullopt;
   bool denied = false;  // The member refused to give its status.
-  Detour detour = Detour::kNone;
+  RelayOutcome relay = RelayOutcome::kNone;
 };
 
 }  // namespace raregistry::registry

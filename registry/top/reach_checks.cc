@@ -10,7 +10,8 @@ namespace raregistry::registry {
 
 bool IsOutOfReach(const ClusterView& view, const NodeView& node) {
   const MemberReport& absent = *node.member;
-  if (absent.detour != Detour::kDeclined || absent.status || absent.denied) {
+  if (absent.relay != RelayOutcome::kDeclined || absent.status ||
+      absent.denied) {
     return false;
   }
   bool connected = false;
@@ -30,7 +31,8 @@ void CheckReach(const ClusterView& view, Findings* found) {
   std::vector<std::string> relayed;
   std::vector<std::string> unseen;
   for (const NodeView& node : view.nodes) {
-    if (node.member->detour == Detour::kRelayed) relayed.push_back(node.name);
+    if (node.member->relay == RelayOutcome::kRelayed)
+      relayed.push_back(node.name);
     if (IsOutOfReach(view, node)) unseen.push_back(node.name);
   }
   if (!relayed.empty()) {

@@ -240,8 +240,8 @@ TEST_F(TopSummaryTest, TheFreshestReportOfAHostWins) {
 }
 
 TEST_F(TopSummaryTest, AMemberBehindATunnelIsUnreachableOnlyIfOthersMissIt) {
-  members[1].detour = Detour::kRelayed;
-  members[2] = {.member = members[2].member, .detour = Detour::kDeclined};
+  members[1].relay = RelayOutcome::kRelayed;
+  members[2] = {.member = members[2].member, .relay = RelayOutcome::kDeclined};
   const std::string unreachable =
       "unreachable: n3 does not respond at somewhere:1.";
   EXPECT_EQ(Warnings(), unreachable);
@@ -250,9 +250,10 @@ TEST_F(TopSummaryTest, AMemberBehindATunnelIsUnreachableOnlyIfOthersMissIt) {
   EXPECT_TRUE(JsonHas("no direct response from n2,"));
   EXPECT_TRUE(JsonHas("cannot reach n3, although"));
   EXPECT_FALSE(JsonHas("unreachable"));
-  members[2].detour = Detour::kNone;  // It ignored the relayed request too.
+  members[2].relay =
+      RelayOutcome::kNone;  // It ignored the relayed request too.
   EXPECT_EQ(Warnings(), unreachable);
-  members[2].detour = Detour::kDeclined;
+  members[2].relay = RelayOutcome::kDeclined;
   AddCounter(&*members[1].status, counters::kStalled, 1, "n3");
   EXPECT_TRUE(Warnings().starts_with(unreachable));
 }

@@ -130,7 +130,8 @@ class TopSurvey::Round {
       return;
     }
     if (given) survey_.ids_.Adopt(IdsOf(response));
-    if (status->members.empty()) return Keep(*status, registry::Detour::kNone);
+    if (status->members.empty())
+      return Keep(*status, registry::RelayOutcome::kNone);
     // A follower may lack a link to another follower without any harm.
     if (relay_.empty() || status->role == raft::Role::kLeader) {
       relay_ = response.endpoint;
@@ -141,7 +142,7 @@ class TopSurvey::Round {
       dials_members_ |= member.node == status->node &&
                         member.client_address == response.endpoint;
     }
-    Keep(*status, registry::Detour::kNone);
+    Keep(*status, registry::RelayOutcome::kNone);
   }
 
   void OnRelayed(const Response& response) {
@@ -151,15 +152,15 @@ class TopSurvey::Round {
     const registry::StatusReply* status = response.status();
     if (status == nullptr) return;
     if (status->node == response.about) {
-      return Keep(*status, registry::Detour::kRelayed);
+      return Keep(*status, registry::RelayOutcome::kRelayed);
     }
-    report.detour = registry::Detour::kDeclined;
+    report.relay = registry::RelayOutcome::kDeclined;
   }
 
   // A status counts for the node that it names, whoever was asked.
-  void Keep(const registry::StatusReply& status, registry::Detour detour) {
+  void Keep(const registry::StatusReply& status, registry::RelayOutcome relay) {
     reports_[status.node].status = status;
-    reports_[status.node].detour = detour;
+    reports_[status.node].relay = relay;
     if (status.commit < newest_ || status.members.empty()) return;
     newest_ = status.commit;
     survey_.members_ = status.members;
