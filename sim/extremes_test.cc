@@ -164,6 +164,7 @@ TEST(MixedReleasesTest, BothOlderAndNewerNodesLead) {
 TEST(ExtremesTest, EveryWorldReachesThem) {
   for (const std::string& world : Worlds()) {
     if (world == "neighbors") continue;  // Its rules allow no faults.
+    if (world == "incidents") continue;  // Its members never change.
     SCOPED_TRACE(world);
     NameSet missing = {"learner_turns", "leaders_after_snapshot"};
     if (world == kClusterWorld) {

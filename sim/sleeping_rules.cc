@@ -36,6 +36,7 @@ constexpr Home kHomes[] = {
     {"learns_of_removal", "names", Profile::kHealthy},
     {"lost_majority_waits", "rejoin"},
     {"Neighbors", "neighbors"},
+    {"Diagnosis", "incidents"},
     {"Backups Messages Service Names HTTP Actors Rejoining past_is_exact "
      "past_is_readable past_has_no_gap past_time_is_true archive_yields "
      "archive_is_bounded undo_saves_first undo_follows_plan Disaster",

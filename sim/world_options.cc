@@ -43,7 +43,8 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
     options.wall_clocks |= KindOf(spec).needs_wall_clocks(scenario, spec);
   }
   const WorkloadSpec* actors = FindWorkload(scenario, "actors");
-  options.meters = actors != nullptr && actors->Has("reports");
+  options.meters = (actors != nullptr && actors->Has("reports")) ||
+                   FindWorkload(scenario, "incidents") != nullptr;
   if (actors != nullptr && actors->Has("messages")) {
     Draws draws(scenario.seed, Stream::kShape, 45);
     if (draws.Chance(250'000)) options.wall_clock_speed = 30;

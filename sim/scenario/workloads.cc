@@ -251,7 +251,10 @@ std::string WhyInvalidWorkloads(const Scenario& scenario) {
   for (const WorkloadSpec& spec : scenario.workloads) {
     const std::string why = WhyInvalidWorkload(scenario, spec);
     if (!why.empty()) return "workload " + spec.name + ": " + why;
-    if (KindOf(spec).alone &&
+    if (KindOf(spec).allows_faults && scenario.workloads.size() > 1) {
+      return "workload " + spec.name + " allows no other workload";
+    }
+    if (KindOf(spec).alone && !KindOf(spec).allows_faults &&
         (scenario.workloads.size() > 1 || !scenario.plan.faults.empty() ||
          !scenario.plan.lingering.empty())) {
       return "workload " + spec.name + " allows no fault and no other workload";

@@ -43,6 +43,7 @@ struct WorkloadKind {
   std::string needs = {};  // another workload
   // Its rules hold only without faults and without other workloads.
   bool alone = false;
+  bool allows_faults = false;  // although it is alone; see `why_invalid`
   Property<uint32_t> processes = Always(1U);
   Property<uint32_t> sessions = Always(1U);  // that may be open at the end
   // Whether its rules hold while the nodes' clocks exceed the declared error.

@@ -7,6 +7,7 @@
 #include "raft/base/check.h"
 #include "sim/scenario/extremes.h"
 #include "sim/scenario/features.h"
+#include "sim/scenario/incidents.h"
 #include "sim/scenario/mixed.h"
 #include "sim/scenario/neighbors.h"
 #include "sim/scenario/releases.h"
@@ -310,15 +311,17 @@ Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
 }  // namespace
 
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, "names",  "http",    "updates",   "race",
-          "rejoin",      "actors", "records", "messages",  "subscriptions",
-          "past",        "top",    "proxies", "neighbors", kMixedWorld};
+  return {kClusterWorld, "names",         "http",      "updates",
+          "race",        "rejoin",        "actors",    "records",
+          "messages",    "subscriptions", "past",      "top",
+          "proxies",     "neighbors",     "incidents", kMixedWorld};
 }
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
   if (world == kClusterWorld) return "";
-  if (world == "neighbors" && options.profile == Profile::kDistant) {
-    return "--world=neighbors has no --profile=distant";
+  if ((world == "neighbors" || world == "incidents") &&
+      options.profile == Profile::kDistant) {
+    return "--world=" + std::string(world) + " has no --profile=distant";
   }
   if (world == "rejoin" && options.nodes > 5U) {
     return "--world=rejoin has at most 5 nodes";
@@ -345,6 +348,7 @@ Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
   CHECK_EQ(std::ranges::count(Worlds(), world), 1);
   if (world == kClusterWorld) return DrawScenario(options);
   if (world == "neighbors") return DrawNeighbors(options);
+  if (world == "incidents") return DrawIncidents(options);
   if (world == kMixedWorld) {
     if (auto slow = DrawSlowSite(options)) return *std::move(slow);
   }

@@ -266,6 +266,7 @@ TEST(NameWorldTest, EveryWorldWorksAtADistance) {
   for (const std::string& world : Worlds()) {
     if (world == "race") continue;       // too large
     if (world == "neighbors") continue;  // Its loads need quick commits.
+    if (world == "incidents") continue;  // Likewise.
     // An HTTP run holds only about three names at this distance.
     const uint64_t seeds = world == "http" ? 8 : 3;
     for (uint64_t seed = 1; seed <= seeds; ++seed) {
@@ -310,6 +311,21 @@ TEST(NameWorldTest, AGreedyProgramHurtsOnlyItself) {
         seed == 2 ? "shared_nested_calls" : signs[seed % std::size(signs)];
     EXPECT_GT(sums[sign], 0U) << sign << " of seed " << seed;
     EXPECT_EQ(sums["transfers_begun"] > 0, seed >= 10) << "seed " << seed;
+  }
+}
+
+TEST(NameWorldTest, TopWarnsOfEachIncidentAndOfNothingElse) {
+  Sums sums;
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    RunWell(DrawWorld("incidents", {.seed = seed}), &sums);
+  }
+  EXPECT_GE(sums["failures_judged"], 10U);
+  EXPECT_GE(sums["ends_judged"], 14U);
+  EXPECT_EQ(sums["health_judged"], 2U);
+  for (const std::string cause :
+       {"throws_percent", "no_method", "cut_off", "hosts_down", "revoked",
+        "removed", "flood", "write_bytes", "message_bytes", "faults"}) {
+    EXPECT_GT(sums["failures_judged_" + cause], 0U) << cause;
   }
 }
 

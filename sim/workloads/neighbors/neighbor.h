@@ -1,6 +1,6 @@
-// Neighbor is the base class of the programs of the workload `neighbors`. Each
-// has its own account, and the default settings of the client library, except
-// that its leases are much shorter than a run.
+// Neighbor is the base class of the programs of the workloads `neighbors` and
+// `incidents`. Each has its own account, and the default settings of the client
+// library, except that its leases are usually much shorter than a run.
 #ifndef RAREGISTRY_SIM_WORKLOADS_NEIGHBORS_NEIGHBOR_H_
 #define RAREGISTRY_SIM_WORKLOADS_NEIGHBORS_NEIGHBOR_H_
 
@@ -41,19 +41,46 @@ class Neighbor : public SimulatedClient {
         ready_(ready),
         actors_(actors) {}
 
+  // Gives it a name and a lease, and makes it report to `registryctl top`. Its
+  // turns are then rare, unless Work asks for them. Call this before Start.
+  void RunAsProgram(std::string name, raft::Duration lease) {
+    program_ = std::move(name);
+    lease_ = lease;
+    tick_max_us_ = 500'000;
+  }
+  Process process() const { return process_; }
+  void Kill(int64_t down_us) {
+    if (link_ == nullptr) return;
+    context_->network->KillProcess(process_);
+    link_.reset();
+    inbox_.clear();
+    turns_.Die();
+    down_until_ = context_->scheduler->now() + down_us;
+    OnDeath();
+    // After Rest, no tick would restart it.
+    if (!ticks_) Start();
+  }
+  void Pause(int64_t length_us) {
+    turns_.Pause(context_->scheduler->now() + length_us);
+  }
+
   void Start() override {
-    context_->scheduler->After(draws_.Between(1, kTickMaxUs),
+    ticks_ = true;
+    context_->scheduler->After(draws_.Between(1, tick_max_us_),
                                {SimEvent::Kind::kClient, process_});
   }
   void OnNetworkInput(NetworkInput input) override {
+    if (link_ == nullptr) return;
     inbox_.push_back(std::move(input));
     turns_.Request();
   }
   void OnEvent(const SimEvent& event) override {
     if (event.kind != SimEvent::Kind::kClient) {
       if (turns_.OnEvent(event)) RunTurn();
-    } else if (link_ != nullptr || *ready_) {
+    } else if (link_ != nullptr ||
+               (*ready_ && context_->scheduler->now() >= down_until_)) {
       if (link_ == nullptr) Connect();
+      ticks_ = false;
       if (!rests_) Start();
       turns_.Request();
     } else {
@@ -64,6 +91,7 @@ class Neighbor : public SimulatedClient {
 
  protected:
   virtual void Begin() = 0;
+  virtual void OnDeath() {}
   // Runs in each turn, and returns when it needs the next one.
   virtual raft::Time Work(raft::Time now) = 0;
   virtual void OnEffect(registry::ProgramEffect effect) = 0;
@@ -77,8 +105,6 @@ class Neighbor : public SimulatedClient {
   bool rests_ = false;
 
  private:
-  static constexpr int64_t kTickMaxUs = 20'000;
-
   void Connect() {
     registry::ProgramOptions options;
     options.actors = actors_;
@@ -86,8 +112,16 @@ class Neighbor : public SimulatedClient {
         {.endpoints = context_->endpoints,
          .nonce = "neighbor-program-" + std::to_string(process_),
          .seed = raft::Mix(context_->seed, process_)});
-    options.client.session_ttl = raft::Millis(2'000);
-    options.actors.lease = options.client.session_ttl;
+    options.client.session_ttl = lease_;
+    options.actors.lease = std::min(options.actors.lease, lease_);
+    ++life_;
+    if (!program_.empty()) {
+      options.client.nonce += "-" + std::to_string(life_);
+      options.client.identity = {.machine = "c" + std::to_string(process_),
+                                 .program = program_};
+      options.client.name = DisplayName(options.client.identity);
+      options.actors.reports = true;
+    }
     turns_.NewLife();
     context_->network->StartProcess(process_);
     context_->network->SetSecret(process_, SecretOfNeighbor(account_));
@@ -95,7 +129,7 @@ class Neighbor : public SimulatedClient {
         options, context_->network->transport(process_), turns_.Read(),
         [this](registry::ProgramEffect one) { OnEffect(std::move(one)); });
     link_->SetObserver([this](const auto& event, const auto& effects) {
-      RecordProgramStep(*context_, process_, /*life=*/1, event, effects);
+      RecordProgramStep(*context_, process_, life_, event, effects);
     });
     Begin();
   }
@@ -113,6 +147,12 @@ class Neighbor : public SimulatedClient {
 
   const bool* const ready_;
   const registry::ActorsOptions actors_;
+  std::string program_;
+  raft::Duration lease_ = raft::Millis(2'000);
+  int64_t tick_max_us_ = 20'000;
+  bool ticks_ = false;  // a tick is scheduled
+  uint64_t life_ = 0;
+  Instant down_until_;
   std::vector<NetworkInput> inbox_;
 };
 

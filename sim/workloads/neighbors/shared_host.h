@@ -18,6 +18,10 @@
 namespace raregistry::sim {
 
 inline constexpr char kHostAccount[] = "host";
+inline constexpr char kMissingMethod[] = "missing";
+// A request may end with one of these.
+inline constexpr char kThrowsError[] = " throws";
+inline constexpr char kKillsHost[] = " kills";
 
 // A request begins with its handler's duration in microseconds. The state is
 // the time of the last write.
@@ -41,7 +45,14 @@ class TimedActor : public registry::ActorObject {
   Result Encode() override { return {.text = state_}; }
   Result Start() override { return {}; }
   Result Handle(const registry::ActorRequest& request) override {
+    if (request.method == kMissingMethod) {
+      return {Result::Status::kNotRun,
+              std::string(registry::kNoSuchMethod) + request.method + '"'};
+    }
     now_ = std::max(now_, resumed_) + raft::Micros(std::stoll(*request.text));
+    if (request.text->ends_with(kThrowsError)) {
+      return {Result::Status::kThrew, "the database is down"};
+    }
     if (!failure_.empty()) return {Result::Status::kThrew, failure_};
     if (!request.read_only) state_ = std::to_string(now_.micros());
     return {.text = state_};
@@ -76,6 +87,15 @@ class SharedHost : public Neighbor {
   }
 
   const bool* accepts() const { return &accepts_; }
+  // Drains, and then ends the program in good order.
+  void Exit() {
+    exits_ = true;
+    accepts_ = false;
+    drain_at_ = turns_.Read();
+    turns_.Request();
+  }
+  // The program has ended, or a handler has crashed it. The workload kills it.
+  bool must_die() const { return must_die_; }
   void Count(Counters* counters) const override {
     AddCounter("shared_nested_calls", nested_calls_, counters);
     AddCounter("shared_hosts_drained", drained_ ? 1 : 0, counters);
@@ -105,7 +125,20 @@ class SharedHost : public Neighbor {
     }
   }
 
+  void OnDeath() override {
+    slots_ = registry::ServerSlots(options_.threads);
+    waiting_.clear();
+    begun_.clear();
+    running_.clear();
+    drain_at_ = raft::Time::Never();
+    accepts_ = drained_ = exits_ = must_die_ = false;
+  }
+
   raft::Time Work(raft::Time now) override {
+    if (drained_ && std::exchange(exits_, false)) {
+      link_->Do(registry::EndWaits{});
+      link_->Do(registry::EndProgram{now + raft::Millis(1'000)});
+    }
     if (now >= drain_at_) {
       drain_at_ = raft::Time::Never();
       link_->Do(registry::DrainActors{kHosting});
@@ -125,6 +158,9 @@ class SharedHost : public Neighbor {
     if (taken.empty()) return slots_.Finish(job);  // It was recalled.
     const registry::RunBatch& batch = taken.mapped();
     begun_.emplace(job, Begun{batch, now});
+    must_die_ |= std::ranges::any_of(batch.requests, [](const auto& request) {
+      return request.text->ends_with(kKillsHost);
+    });
     if (options_.reading_prefix.has_value() &&
         batch.key.starts_with(*options_.reading_prefix)) {
       link_->Do(
@@ -179,6 +215,9 @@ class SharedHost : public Neighbor {
                    std::get_if<registry::ActorHostChanged>(&effect)) {
       accepts_ |= changed->state == registry::ActorHostState::kAccepting;
       drained_ |= changed->state == registry::ActorHostState::kDrained;
+      if (exits_) turns_.Request();
+    } else if (std::holds_alternative<registry::ProgramEnded>(effect)) {
+      must_die_ = true;
     } else if (std::holds_alternative<registry::Listen>(effect)) {
       link_->Do(registry::Listening{.address = Address()});
     }
@@ -212,6 +251,8 @@ class SharedHost : public Neighbor {
   uint64_t nested_calls_ = 0;
   bool accepts_ = false;
   bool drained_ = false;
+  bool exits_ = false;
+  bool must_die_ = false;
 };
 
 }  // namespace raregistry::sim

@@ -1,0 +1,230 @@
+// SteadyUser holds a lock, and sends requests at fixed rates, whatever the
+// responses are. It keeps their results for DiagnosisRules.
+#ifndef RAREGISTRY_SIM_WORKLOADS_INCIDENTS_STEADY_USER_H_
+#define RAREGISTRY_SIM_WORKLOADS_INCIDENTS_STEADY_USER_H_
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "absl/strings/str_cat.h"
+#include "sim/workloads/incidents/diagnosis_rules.h"
+#include "sim/workloads/neighbors/neighbor.h"
+#include "sim/workloads/neighbors/shared_host.h"
+#include "sim/world/durations.h"
+
+namespace raregistry::sim {
+
+struct SteadyLoad {
+  // A contest is an attempt to take the lock of `rival`, or a comparison that
+  // fails. No rule counts it.
+  enum Kind : uint8_t { kCalls, kWrites, kReads, kMessages, kContests, kKinds };
+
+  std::array<uint32_t, kKinds> per_second = {};
+  raft::Duration timeout = {};
+  std::string rival = {};
+  std::string type = kSharedType;
+  std::string registry = kSharedNames;
+  std::string method = "work";
+  int64_t handler_us = kMillisecond;  // of a call
+  uint32_t throws_percent = 0;        // of the calls
+  bool kills = false;                 // each call kills its host
+  size_t write_bytes = 1;
+  size_t message_bytes = 0;
+  Instant messages_due = {};  // at the earliest
+};
+
+class SteadyUser : public Neighbor {
+ public:
+  using enum SteadyLoad::Kind;
+
+  SteadyUser(ClientContext* context, Process process,
+             const std::string& account, const bool* ready)
+      : Neighbor(context, process, account, ready),
+        results_{{{account + "'s calls"},
+                  {account + "'s writes"},
+                  {account + "'s reads"},
+                  {account + "'s messages"}}} {}
+
+  void SetLoad(SteadyLoad load) {
+    load_ = std::move(load);
+    turns_.Request();
+  }
+  const std::array<RequestResults, kContests>& results() const {
+    return results_;
+  }
+  // Apart from those that it has asked a handler for.
+  Instant last_failure() const { return last_failure_; }
+  void Count(Counters* counters) const override {
+    AddCounter("contests_lost", contests_lost_, counters);
+  }
+
+ private:
+  static constexpr uint64_t kActorKeys = 4;
+  static constexpr uint64_t kRecordKeys = 16;
+
+  struct Open {
+    size_t kind = 0;
+    Instant sent;
+    bool throws = false;
+  };
+
+  static std::string LockOf(const std::string& account) {
+    return account + "/lock";
+  }
+  std::string Key(uint64_t number) const {
+    return absl::StrCat(account_, "/", number);
+  }
+
+  void Begin() override {
+    open_.clear();
+    lock_ = 0;
+  }
+
+  raft::Time Work(raft::Time now) override {
+    if (lock_ == 0 && now >= lock_due_) {
+      lock_ = ++last_id_;
+      lock_due_ = now + raft::Millis(1'000);
+      link_->Do(registry::HoldName{.held = registry::HeldId(lock_),
+                                   .registry = kSharedNames,
+                                   .key = LockOf(account_),
+                                   .deadline = raft::Time::Never(),
+                                   .lock = true,
+                                   .waits = true});
+    }
+    raft::Time next = lock_ == 0 ? lock_due_ : raft::Time::Never();
+    for (size_t kind = 0; kind < kKinds; ++kind) {
+      if (load_.per_second[kind] == 0) continue;
+      if (now >= due_[kind]) {
+        const int64_t gap_us = kSecond / load_.per_second[kind];
+        due_[kind] =
+            now + raft::Micros(draws_.Between(gap_us / 2, gap_us * 3 / 2));
+        Send(kind, now + load_.timeout);
+      }
+      next = std::min(next, due_[kind]);
+    }
+    return next;
+  }
+
+  void Send(size_t kind, raft::Time deadline) {
+    const uint64_t id = ++last_id_;
+    const uint64_t number = ++sent_[kind];
+    const Instant now = context_->scheduler->now();
+    Open& open = open_[id] = {kind, now};
+    if (kind == kCalls) {
+      open.throws = number * load_.throws_percent % 100 < load_.throws_percent;
+      return link_->Do(registry::StartMessage{
+          .message = registry::MessageId(id),
+          .registry = load_.type,
+          .key = Key(draws_.Below(kActorKeys)),
+          .text =
+              absl::StrCat(load_.handler_us, open.throws ? kThrowsError : "",
+                           load_.kills ? kKillsHost : ""),
+          .deadline = deadline,
+          .method = load_.method});
+    }
+    if (kind == kMessages) {
+      const int64_t delay_us = load_.messages_due.value() - now.value();
+      return link_->Do(registry::StoreMessage{
+          .question = registry::QuestionId(id),
+          .send = {.registry = load_.type,
+                   .key = Key(kActorKeys),
+                   .method = "other",
+                   .request = "100" + std::string(load_.message_bytes, ' '),
+                   .delay = raft::Micros(std::max<int64_t>(delay_us, 0))},
+          .deadline = deadline});
+    }
+    if (kind == kContests && number % 2 == 0) {
+      return link_->Do(registry::HoldName{.held = registry::HeldId(id),
+                                          .registry = kSharedNames,
+                                          .key = LockOf(load_.rival),
+                                          .deadline = deadline,
+                                          .lock = true});
+    }
+    link_->Do(Question(kind, id, deadline));
+  }
+
+  registry::AskAboutName Question(size_t kind, uint64_t id,
+                                  raft::Time deadline) const {
+    registry::AskAboutName ask{
+        .question = registry::QuestionId(id),
+        .registry = kind == kContests ? kSharedNames : load_.registry,
+        // A write that failed is repeated, so none finds room by overwriting.
+        .key =
+            kind == kWrites ? Key(written_ % kRecordKeys) : LockOf(load_.rival),
+        .deadline = deadline};
+    if (kind == kWrites) {
+      ask.body = registry::Operation(
+          registry::SaveRecord{.registry = ask.registry,
+                               .key = ask.key,
+                               .value = std::string(load_.write_bytes, 'v')});
+    } else if (kind == kReads) {
+      ask.body =
+          registry::ReadOperation(registry::Lookup{ask.registry, ask.key});
+    } else {
+      ask.body = registry::Operation(
+          registry::UpdateValue{.registry = ask.registry,
+                                .key = ask.key,
+                                .expected_modified = registry::Revision(1),
+                                .any_owner = true});
+    }
+    return ask;
+  }
+
+  void OnEffect(registry::ProgramEffect effect) override {
+    if (const auto* call = std::get_if<registry::MessageDone>(&effect)) {
+      OnResult(call->message.value(), call->error, call->text);
+    } else if (const auto* done =
+                   std::get_if<registry::RequestCompleted>(&effect)) {
+      OnResult(done->question.value(), registry::ErrorOf(done->result),
+               registry::CauseOf(done->result).detail);
+    } else if (const auto* held = std::get_if<registry::NameHeld>(&effect)) {
+      if (open_.erase(held->held.value()) == 0) return;
+      link_->Do(registry::ReleaseName{held->held});
+      turns_.Request();
+    } else if (const auto* lost = std::get_if<registry::NameLost>(&effect)) {
+      OnResult(lost->held.value(), lost->error, lost->detail);
+      if (lost->held.value() != lock_) return;
+      lock_ = 0;
+      turns_.Request();
+    }
+  }
+
+  void OnResult(uint64_t id, registry::Error error, const std::string& why) {
+    const auto found = open_.extract(id);
+    if (found.empty()) return;
+    const Open& open = found.mapped();
+    if (open.kind == kContests) {
+      contests_lost_ += error == registry::Error::kAlreadyRegistered ||
+                        error == registry::Error::kConflict;
+      return;
+    }
+    const Instant now = context_->scheduler->now();
+    const bool failed = error != registry::Error::kOk;
+    written_ += open.kind == kWrites && !failed;
+    results_[open.kind].all.push_back({open.sent, now, failed});
+    if (!failed) return;
+    results_[open.kind].last_error =
+        absl::StrCat(std::string(ToString(error)), ": ", why);
+    if (!open.throws) last_failure_ = now;
+  }
+
+  SteadyLoad load_;
+  std::array<RequestResults, kContests> results_;
+  std::array<raft::Time, kKinds> due_ = {};
+  std::array<uint64_t, kKinds> sent_ = {};
+  std::map<uint64_t, Open> open_;  // by ID
+  uint64_t last_id_ = 0;
+  uint64_t lock_ = 0;  // the ID of its own lock; 0 if it has been lost
+  raft::Time lock_due_;
+  uint64_t written_ = 0;
+  uint64_t contests_lost_ = 0;
+  Instant last_failure_;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_WORKLOADS_INCIDENTS_STEADY_USER_H_
