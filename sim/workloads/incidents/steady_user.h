@@ -11,6 +11,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/actor_environment.h"
 #include "sim/workloads/incidents/diagnosis_rules.h"
 #include "sim/workloads/neighbors/neighbor.h"
 #include "sim/workloads/neighbors/shared_host.h"
