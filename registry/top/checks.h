@@ -27,6 +27,10 @@ void CheckSymptoms(const ClusterView& view, Findings* found);
 void NoteMainClient(const ClusterView& view, Findings* found);
 // Whether the client is a host whose calls explain its requests.
 bool WorksForCallers(const ClusterView& view, const top::ClientLoad& client);
+// Attributes the `rate` requests per second of such a client to its main
+// caller.
+std::string HostLoadText(const ClusterView& view, const top::ClientLoad& client,
+                         uint64_t rate);
 
 }  // namespace raregistry::registry
 

@@ -7,11 +7,26 @@
 
 #include "absl/strings/str_cat.h"
 #include "registry/text/members.h"
+#include "registry/top/call_source.h"
+#include "registry/top/legacy_fields.h"
 
 namespace raregistry::registry {
 
 uint64_t Rate(float rate) {
   return rate > 0 ? static_cast<uint64_t>(std::clamp(rate, 1.0F, 1e9F)) : 0;
+}
+
+bool DelaysWork(const top::KeyLoad& key) {
+  return key.wait_micros() >= kLongWaitMicros ||
+         key.message_wait_micros() >= kLongMessageWaitMicros;
+}
+
+// A host of release 1.6 does not say whether messages wait.
+bool IsHarmlessJob(const KeyView& one) {
+  return one.host->report().uptime_micros() > 0 &&
+         CallSource::FromWire(one.key->caller_session()).kind ==
+             CallSource::Kind::kMessages &&
+         !DelaysWork(*one.key);
 }
 
 ClusterView::ClusterView(const std::vector<MemberReport>& members) {
@@ -31,6 +46,7 @@ ClusterView::ClusterView(const std::vector<MemberReport>& members) {
     } else if (!newest || newest->member->status->applied < status.applied) {
       newest = &node;
     }
+    ReadLegacyFields(&node.report);
     requests.Add(node.report);
     detailed = detailed && !node.report.redacted();
   }
@@ -52,17 +68,18 @@ ClusterView::ClusterView(const std::vector<MemberReport>& members) {
 
 void ClusterView::Rank() {
   std::map<std::pair<std::string, uint64_t>, const top::Host*> freshest;
+  std::vector<const top::NodeReport*> reports;
   const auto age = [](const top::Host& host) {
     return host.has_report() ? host.age_micros() : UINT64_MAX;
   };
   for (const NodeView& node : nodes) {
+    reports.push_back(&node.report);
+    // A node without a leader may have missed a host's registration.
+    if (node.member->status && node.member->status->leader.valid()) {
+      const auto& types = node.report.hostless_types();
+      hostless.insert(types.begin(), types.end());
+    }
     for (const top::Host& host : node.report.hosts()) {
-      if (host.session() == 0) {
-        // A node without a leader may have missed a host's registration.
-        const auto& status = node.member->status;
-        if (status && status->leader.valid()) hostless.insert(host.type());
-        continue;
-      }
       const top::Host*& kept = freshest[{host.type(), host.session()}];
       if (kept == nullptr || age(host) < age(*kept)) kept = &host;
     }
@@ -76,12 +93,14 @@ void ClusterView::Rank() {
   }
   std::ranges::stable_sort(hosts, std::greater(), [](const top::Host* host) {
     const top::HostReport& report = host->report();
-    return std::tuple(Rate(report.refused_per_second()), report.troubled(),
+    return std::tuple(Rate(report.refused_per_second()),
+                      !report.failing().empty(), report.troubled(),
                       Rate(report.calls_per_second()));
   });
+  failures = MergeFailures(reports, hosts);
   std::ranges::stable_sort(keys, std::greater(), [](const KeyView& one) {
-    return std::tuple(one.key->hung_micros(),
-                      one.key->handler_micros() / kDelayingHandlerMicros,
+    const uint64_t delay = IsHarmlessJob(one) ? 0 : one.key->handler_micros();
+    return std::tuple(one.key->hung_micros(), delay / kDelayingHandlerMicros,
                       Rate(one.key->calls_per_second()));
   });
   std::ranges::stable_sort(clients, std::greater(), [](const ClientView& one) {

@@ -9,12 +9,16 @@
 #include <vector>
 
 #include "raregistry/registry/top/top.pb.h"
+#include "registry/top/failure_view.h"
 #include "registry/top/member_report.h"
 
 namespace raregistry::registry {
 
 inline constexpr uint64_t kSlowMicros = 500'000;  // For any commit or handler.
 inline constexpr uint64_t kDelayingHandlerMicros = 100'000;
+inline constexpr uint64_t kLongWaitMicros = 250'000;
+// Messages wait for several commits, and for the end of a deploy.
+inline constexpr uint64_t kLongMessageWaitMicros = 5'000'000;
 inline constexpr uint64_t kFloodRequestsPerSecond = 1'000;
 
 // Rounds down, but a rare event counts as 1. A faulty host may send any float.
@@ -50,6 +54,11 @@ struct KeyView {
   const top::Host* host;
   const top::KeyLoad* key;
 };
+// Whether calls or messages wait long for the key.
+bool DelaysWork(const top::KeyLoad& key);
+// Whether the key runs messages while no work waits. They may take any time.
+bool IsHarmlessJob(const KeyView& one);
+
 struct ClientView {
   const NodeView* node;
   const top::ClientLoad* client;
@@ -72,6 +81,7 @@ struct ClusterView {
   std::set<std::string> hostless;  // Actor types that are in demand.
   std::vector<KeyView> keys;
   std::vector<ClientView> clients;
+  std::vector<FailureView> failures;
   const NodeView* newest = nullptr;  // Has applied the most, and has a report.
   RequestRates requests;
   raft::NodeId leader;

@@ -67,6 +67,11 @@ constexpr ConditionSpec kRows[] = {
     {kHostFull, "host_full", kWarning, 30, "", kOnlyHostsKnow,
      "Remove the cause that the warning names, for example by adding hosts or "
      "raising a limit."},
+    {kCallsFailing, "calls_failing", kCritical, 30, "",
+     "Only callers and actor hosts know this, and the rules cover the nodes' "
+     "metrics.",
+     "Repair what the error names: the handler, the host or server, the path "
+     "to its address, or the permissions of the caller."},
     {kHostCrashes, "host_crashes", kWarning, 75, "",
      "It ends by itself, and a message that keeps crashing hosts is parked.",
      "Read the hosts' logs, and run `registryctl messages list TYPE "

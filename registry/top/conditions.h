@@ -33,6 +33,7 @@ enum class Condition : uint8_t {
   kSlowHandler,
   kHotKey,
   kHostFull,
+  kCallsFailing,
   kHostCrashes,
   kMessagesParked,
   kMessagesFailing,

@@ -1,14 +1,18 @@
-// Checks the actor hosts and their calls.
+// The checks of actor hosts, and of the calls that programs make.
 #include <algorithm>
+#include <map>
+#include <set>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
 #include "registry/top/checks.h"
 #include "registry/top/figures_text.h"
 
 namespace raregistry::registry {
 namespace {
 
-constexpr uint64_t kLongWaitMicros = 250'000;
 constexpr uint64_t kBacklogWaitMicros = 1'000;
 constexpr uint64_t kSaturatedMicrosPerSecond = 700'000;
 
@@ -21,30 +25,54 @@ bool WaitsOnlyForAThread(const top::HostReport& host, const top::KeyLoad& key) {
   });
 }
 
-bool IsSlow(const top::KeyLoad& key) {
-  return key.handler_micros() >= (key.wait_micros() >= kLongWaitMicros
-                                      ? kDelayingHandlerMicros
-                                      : kSlowMicros);
+bool IsSlow(const KeyView& one) {
+  const top::KeyLoad& key = *one.key;
+  return !IsHarmlessJob(one) &&
+         key.handler_micros() >=
+             (DelaysWork(key) ? kDelayingHandlerMicros : kSlowMicros);
 }
 
-void CheckHandler(const ClusterView& view, const top::Host& host,
-                  const top::KeyLoad& key, Findings* found) {
-  const std::string handler = "The handler" + view.Named(" ", key.method()) +
-                              " of " + view.Actor(host, key);
-  if (key.hung_micros() > 0) {
-    found->Add(Condition::kHungHandler, handler, " has not returned for ",
-               TopTimeText(key.hung_micros()));
-  } else if (IsSlow(key)) {
-    found->Add(Condition::kSlowHandler, handler, " takes ",
+bool KeepsRefusing(const top::HostReport& report) {
+  return report.refusals() == top::HostReport::UNKNOWN
+             ? report.refused_per_second() > 0
+             : report.refusals() == top::HostReport::LASTING;
+}
+
+std::string HandlerText(const ClusterView& view, const KeyView& one) {
+  return "The handler" + view.Named(" ", one.key->method()) + " of " +
+         view.Actor(*one.host, *one.key);
+}
+
+// A slow method is slow for many keys, so its worst key stands for all.
+void CheckHandlers(const ClusterView& view, Findings* found) {
+  using Method = std::pair<std::string, std::string>;
+  std::map<Method, size_t> counts;
+  std::vector<KeyView> worst;
+  for (const KeyView& one : view.keys) {
+    if (one.key->hung_micros() > 0) {
+      found->Add(Condition::kHungHandler, HandlerText(view, one),
+                 " has not returned for ", TopTimeText(one.key->hung_micros()));
+    } else if (IsSlow(one) &&
+               ++counts[{one.host->type(), one.key->method()}] == 1) {
+      worst.push_back(one);
+    }
+  }
+  for (const KeyView& one : worst) {
+    const top::KeyLoad& key = *one.key;
+    const bool many = counts[{one.host->type(), key.method()}] > 1;
+    found->Add(Condition::kSlowHandler, HandlerText(view, one), " takes ",
                TopTimeText(key.handler_micros()),
-               view.Named("; its main caller is ", key.caller()));
+               many ? ", and is slow for other keys too" : "",
+               key.message_wait_micros() >= kLongMessageWaitMicros
+                   ? "; messages wait " + TopTimeText(key.message_wait_micros())
+                   : view.Named("; its main caller is ", key.caller()));
   }
 }
 
 void CheckHost(const ClusterView& view, const top::Host& host,
                Findings* found) {
   const top::HostReport& report = host.report();
-  const bool refuses = report.refused_per_second() > 0;
+  const bool refuses = KeepsRefusing(report);
   const std::string refusal =
       absl::StrCat(" refuses ", Rate(report.refused_per_second()), " calls/s",
                    view.Named(": ", report.refusal_cause()));
@@ -73,6 +101,85 @@ void CheckHost(const ClusterView& view, const top::Host& host,
   }
 }
 
+// Hosts and callers may report the same calls. A caller's report is preferred,
+// because it names the caller.
+const FailureView& WithCommonestError(
+    const std::vector<const FailureView*>& all) {
+  std::map<std::string, uint64_t> rates;
+  for (const FailureView* one : all) rates[one->error] += one->rate;
+  return **std::ranges::max_element(all, {}, [&](const FailureView* one) {
+    return std::pair(rates[one->error], one->caller != nullptr);
+  });
+}
+
+// `all` are the reports about one actor type or registry.
+void CheckFailures(const ClusterView& view,
+                   const std::vector<const FailureView*>& all,
+                   Findings* found) {
+  const FailureView& worst = WithCommonestError(all);
+  std::set<const top::CallerReport*> callers;
+  std::set<const top::Host*> hosts;
+  for (const FailureView* one : all) {
+    if (one->caller != nullptr) callers.insert(one->caller);
+    if (one->host != nullptr && one->error == worst.error) {
+      hosts.insert(one->host);
+    }
+  }
+  std::string from;
+  if (worst.caller != nullptr) {
+    callers.erase(worst.caller);
+    from = view.Named(" from ", worst.caller->name(), " from a program") +
+           view.Named(" of the account ", worst.caller->account());
+  }
+  const uint64_t failed = worst.calls->failed();
+  const uint64_t calls = std::max<uint64_t>({worst.calls->calls(), failed, 1});
+  found->Add(
+      Condition::kCallsFailing, 100 * failed / calls, "% of the calls", from,
+      view.Named(" to ", worst.target), " keep failing",
+      hosts.size() == 1 ? view.Named(" on ", (*hosts.begin())->name()) : "",
+      hosts.size() > 1 ? absl::StrCat(" on ", hosts.size(), " hosts") : "",
+      callers.empty() ? ""
+                      : absl::StrCat(", as do those of ", callers.size(),
+                                     callers.size() == 1 ? " other program"
+                                                         : " other programs"),
+      "; the commonest error is ", ErrorNameOf(*worst.calls),
+      view.Named(": ", worst.error));
+}
+
+// The hosts in this client's program.
+std::vector<const top::HostReport*> HostsOf(const ClusterView& view,
+                                            const top::ClientLoad& client) {
+  std::vector<const top::HostReport*> hosts;
+  for (const top::Host* host : view.hosts) {
+    if (!host->name().empty() && host->name() == client.name()) {
+      hosts.push_back(&host->report());
+    }
+  }
+  return hosts;
+}
+
+// Release 1.6 names a main caller only for each key.
+std::string MainCallerOf(const std::vector<const top::HostReport*>& hosts) {
+  std::map<std::string, uint64_t> rates;
+  uint64_t total = 0;
+  const auto add = [&](const auto& load) {
+    rates[load.caller()] += Rate(load.calls_per_second());
+    total += Rate(load.calls_per_second());
+  };
+  for (const top::HostReport* host : hosts) {
+    if (host->uptime_micros() > 0 &&
+        (host->caller_session() == 0 || !host->caller().empty())) {
+      add(*host);
+    } else {
+      std::ranges::for_each(host->keys(), add);
+    }
+  }
+  for (const auto& [caller, rate] : rates) {
+    if (2 * rate > total) return caller;
+  }
+  return "";
+}
+
 }  // namespace
 
 void CheckHosts(const ClusterView& view, Findings* found) {
@@ -81,27 +188,15 @@ void CheckHosts(const ClusterView& view, Findings* found) {
                view.Named("the type ", type, "an actor type"),
                ", which has no live host");
   }
-  for (const KeyView& one : view.keys) {
-    CheckHandler(view, *one.host, *one.key, found);
-  }
+  CheckHandlers(view, found);
   for (const top::Host* host : view.hosts) CheckHost(view, *host, found);
-}
-
-void NoteMainClient(const ClusterView& view, Findings* found) {
-  const uint64_t total = view.requests.Direct();
-  for (const auto& [node, client] : view.clients) {
-    if (client->indirect()) continue;
-    uint64_t rate = 0;  // To all nodes.
-    for (const auto& [via, other] : view.clients) {
-      if (other == client ||
-          (view.detailed && other->name() == client->name() &&
-           other->http() == client->http())) {
-        rate += Rate(other->requests_per_second());
-      }
-    }
-    if (rate < kFloodRequestsPerSecond || 2 * rate <= total) continue;
-    return found->Add(Condition::kMainClient, view.Sends(*client, rate), ", ",
-                      100 * rate / std::max(rate, total), "% of all requests");
+  std::map<std::string, std::vector<const FailureView*>> by_registry;
+  for (const FailureView& one : view.failures) {
+    by_registry[one.registry].push_back(&one);
+  }
+  for (const FailureView& one : view.failures) {
+    const std::vector<const FailureView*>& all = by_registry[one.registry];
+    if (all.front() == &one) CheckFailures(view, all, found);
   }
 }
 
@@ -109,12 +204,42 @@ void NoteMainClient(const ClusterView& view, Findings* found) {
 bool WorksForCallers(const ClusterView& view, const top::ClientLoad& client) {
   constexpr uint64_t kRequestsPerCallMax = 4;
   uint64_t calls = 0;
-  for (const top::Host* host : view.hosts) {
-    if (host->name().empty() || host->name() != client.name()) continue;
-    calls += Rate(host->report().calls_per_second());
+  for (const top::HostReport* host : HostsOf(view, client)) {
+    calls += Rate(host->calls_per_second());
   }
   return calls > 0 &&
          Rate(client.requests_per_second()) <= kRequestsPerCallMax * calls;
+}
+
+std::string HostLoadText(const ClusterView& view, const top::ClientLoad& client,
+                         uint64_t rate) {
+  return absl::StrCat(
+      "Work for ",
+      view.Named("", MainCallerOf(HostsOf(view, client)), "several callers"),
+      " makes ", view.Named("the host ", client.name(), "a host"), " send ",
+      rate, " requests/s");
+}
+
+void NoteMainClient(const ClusterView& view, Findings* found) {
+  const uint64_t total = view.requests.Direct();
+  for (const ClientView& one : view.clients) {
+    const top::ClientLoad& client = *one.client;
+    if (client.indirect()) continue;
+    uint64_t rate = 0;  // To all nodes.
+    for (const ClientView& other : view.clients) {
+      if (other.client == &client ||
+          (view.detailed && other.client->name() == client.name() &&
+           other.client->http() == client.http())) {
+        rate += Rate(other.client->requests_per_second());
+      }
+    }
+    if (rate < kFloodRequestsPerSecond || 2 * rate <= total) continue;
+    return found->Add(
+        Condition::kMainClient,
+        WorksForCallers(view, client) ? HostLoadText(view, client, rate)
+                                      : view.Sends(client, rate),
+        ", ", 100 * rate / std::max(rate, total), "% of all requests");
+  }
 }
 
 }  // namespace raregistry::registry

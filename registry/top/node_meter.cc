@@ -9,9 +9,11 @@
 #include <vector>
 
 #include "registry/protocol/forwarded.h"
+#include "registry/top/caller_reports.h"
 #include "registry/top/client_meter.h"
 #include "registry/top/host_reports.h"
 #include "registry/top/hostless_types.h"
+#include "registry/top/legacy_fields.h"
 #include "registry/top/link_meter.h"
 #include "registry/top/log_meter.h"
 #include "registry/top/program_meter.h"
@@ -60,33 +62,10 @@ void AddMemory(const Node& node, top::NodeReport* out) {
   for (auto& [sum, row] : largest) *out->add_registries() = std::move(row);
 }
 
-// Clearing the text instead would keep the unknown fields of a newer host.
-top::HostReport FiguresOf(const top::HostReport& report) {
-  top::HostReport out;
-  out.set_interval_millis(report.interval_millis());
-  out.set_troubled(report.troubled());
-  out.set_calls_per_second(report.calls_per_second());
-  out.set_refused_per_second(report.refused_per_second());
-  for (const top::KeyLoad& key : report.keys()) {
-    top::KeyLoad* added = out.add_keys();
-    added->set_calls_per_second(key.calls_per_second());
-    added->set_handler_micros(key.handler_micros());
-    added->set_hung_micros(key.hung_micros());
-    added->set_wait_micros(key.wait_micros());
-  }
-  return out;
-}
-
 void Redact(const StateMachine& state, top::NodeReport* out) {
   out->set_redacted(true);
   UpkeepMeter::Redact(out->mutable_upkeep());
-  for (top::Host& host : *out->mutable_hosts()) {
-    const Revision type =
-        state.TypeOf(host.type() + std::string(kActorHostsSuffix));
-    host.set_type(std::to_string(type.value()));
-    host.clear_name();
-    if (host.has_report()) *host.mutable_report() = FiguresOf(host.report());
-  }
+  HostReports::Redact(state, out);
   for (top::ClientLoad& client : *out->mutable_clients()) {
     client.clear_name();
     client.clear_account();
@@ -143,6 +122,9 @@ class WindowedMeter final : public NodeMeter {
       from->renewed = alive->session;
     }
     auto* status = std::get_if<StatusRequest>(&received->request.body);
+    if (status != nullptr && !status->caller_report.empty()) {
+      OnCallerReport(client, std::exchange(status->caller_report, {}));
+    }
     if (status != nullptr && !status->host_report.empty()) {
       OnHostReport(client, std::exchange(status->host_report, {}));
     }
@@ -164,10 +146,14 @@ class WindowedMeter final : public NodeMeter {
     if (now_ >= until) {
       top::NodeReport report = Report();
       if (!detailed) Redact(node_.state(), &report);
+      WriteLegacyFields(&report);
       whole = report.SerializeAsString();
       while (report.hosts_size() > kBriefHostsMax) {
         report.mutable_hosts()->RemoveLast();
         report.set_hosts_omitted(report.hosts_omitted() + 1);
+      }
+      while (report.callers_size() > kBriefHostsMax) {
+        report.mutable_callers()->RemoveLast();
       }
       brief = report.SerializeAsString();
       until = now_ + kReportReuse;
@@ -204,6 +190,13 @@ class WindowedMeter final : public NodeMeter {
     const auto account = accounts.FindNamed(node_.AccountOf(client));
     return (account && accounts.at(*account).sessions.contains(session)) ||
            node_.state().MayRenew(/*by=*/Revision(), session);
+  }
+
+  void OnCallerReport(ConnectionId client, const std::string& bytes) {
+    std::optional<top::CallerReport> report = CallerReports::Parse(bytes);
+    if (!report.has_value()) return;
+    CallerReports::Attribute(node_, client, clients_.NameOf(client), &*report);
+    callers_.Add(client, *std::move(report), now_);
   }
 
   void OnHostReport(ConnectionId client, const std::string& bytes) {
@@ -250,6 +243,7 @@ class WindowedMeter final : public NodeMeter {
 
   void Expire() {
     hosts_.Expire(node_.state(), now_);
+    callers_.Expire(now_);
     hostless_.Expire(node_.state(), now_);
   }
 
@@ -263,6 +257,7 @@ class WindowedMeter final : public NodeMeter {
     programs_.AddTo(now_, &out);
     queues_.AddTo(node_.state(), now_, &out);
     hosts_.AddTo(node_.state(), now_, &out);
+    callers_.AddTo(now_, &out);
     hostless_.AddTo(node_, &out);
     AddMemory(node_, &out);
     upkeep_.AddTo(node_, now_, out.mutable_upkeep());
@@ -284,6 +279,7 @@ class WindowedMeter final : public NodeMeter {
   ProgramMeter programs_;
   QueueMeter queues_;
   HostReports hosts_;
+  CallerReports callers_;
   HostlessTypes hostless_;
   UpkeepMeter upkeep_{now_};
   EncodedReport detailed_;

@@ -11,6 +11,7 @@
 #include "registry/replica/replay.h"
 #include "registry/replica/testing/replica_harness.h"
 #include "registry/state/snapshot_loader.h"
+#include "registry/top/caller_reports.h"
 #include "registry/top/host_reports.h"
 
 namespace raregistry::registry {
@@ -186,6 +187,45 @@ TEST_F(NodeMeterTest, ListsATypeWithoutHostsOnlyWhileCallersPoll) {
   EXPECT_NE(Top(guest).hosts().at(0).type(), "accounts");
   Pass(5'000);
   EXPECT_EQ(Top().hosts_size(), 0);
+}
+
+TEST_F(NodeMeterTest, KeepsACallersReportButOnlyAPermittedCallersText) {
+  Start();
+  top::CallerReport report;
+  top::FailingCalls* calls = report.add_failing();
+  calls->set_registry("accounts");
+  calls->set_key("a17");
+  calls->set_error_text("secret");
+  const StatusRequest request{.caller_report = report.SerializeAsString()};
+  world->Ask<StatusReply>(admin, request);
+  Outsider* guest = ConnectWith(Right::kRead, 'r');
+  world->Ask<StatusReply>(guest, request);
+  const auto callers = Top().callers();
+  ASSERT_EQ(callers.size(), 2);
+  EXPECT_EQ(callers[0].name(), "bank@h1");
+  EXPECT_EQ(callers[0].failing().at(0).error_text(), "secret");
+  EXPECT_EQ(callers[1].account(), "rrr");
+  EXPECT_EQ(callers[1].failing().at(0).registry(), "accounts");
+  EXPECT_EQ(callers[1].failing(0).error_text(), "");
+  const top::NodeReport redacted = Top(guest);
+  EXPECT_EQ(redacted.callers_size(), 2);
+  for (const char* text : {"accounts", "a17", "secret", "bank", "rrr"}) {
+    EXPECT_EQ(redacted.SerializeAsString().find(text), std::string::npos);
+  }
+  Pass(12'000);
+  EXPECT_EQ(Top().callers_size(), 0);
+}
+
+TEST_F(NodeMeterTest, NoAccountCrowdsOutTheReportsOfOtherCallers) {
+  Start();
+  const StatusRequest request{.caller_report = "\x28\x01"};
+  for (size_t i = 0; i <= CallerReports::kReportsMax; ++i) {
+    world->Ask<StatusReply>(Connect("many", 'A'), request);
+  }
+  world->Ask<StatusReply>(ConnectWith(Right::kCall, 'c'), request);
+  const auto callers = Top().callers();
+  ASSERT_EQ(callers.size(), int{CallerReports::kReportsMax});
+  EXPECT_EQ(callers.rbegin()->account(), "ccc");
 }
 
 TEST_F(NodeMeterTest, AFormerLeaderKeepsReportingItsLinks) {

@@ -1,15 +1,42 @@
-// Whatever a host reports, the node's response stays small and readable.
+// Whatever a host or a caller reports, the node's response stays small and
+// readable.
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include "raft/base/check.h"
+#include "registry/top/caller_reports.h"
+#include "registry/top/failure_view.h"
 #include "registry/top/host_reports.h"
+
+namespace raregistry::registry {
+namespace {
+
+void CheckCallerReport(const std::string& bytes) {
+  const auto report = CallerReports::Parse(bytes);
+  if (!report.has_value()) return;
+  CallerReports reports;
+  reports.Add(ConnectionId(1), *report, raft::Time());
+  top::NodeReport out;
+  reports.AddTo(raft::Time(), &out);
+  CHECK(out.ByteSizeLong() < 4096);
+  for (const FailureView& one : MergeFailures({&out}, {})) {
+    CHECK(one.rate > 0 && !ErrorNameOf(*one.calls).empty());
+  }
+  // Only numbers remain, which take fewer than 40 bytes in each message.
+  HostReports::Redact(StateMachine(), &out);
+  CHECK(out.ByteSizeLong() <
+        40 * (1 + static_cast<size_t>(report->failing_size())));
+}
+
+}  // namespace
+}  // namespace raregistry::registry
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using raregistry::raft::Time;
   using raregistry::registry::HostReports;
+  raregistry::registry::CheckCallerReport(std::string(data, data + size));
   const auto report = HostReports::Parse(std::string(data, data + size));
   if (!report.has_value()) return 0;
   const raregistry::registry::StateMachine state;

@@ -65,16 +65,32 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
   summary->refused_per_second = all_refused;
 }
 
+TopTable FailuresTable(const ClusterView& view) {
+  TopTable table{"failures",
+                 {"caller", "target", "failed_per_second", "error"}};
+  for (const FailureView& one : view.failures) {
+    table.rows.push_back(
+        {one.caller != nullptr ? Text(one.caller->name())
+                               : "callers of " + Text(one.host->name()),
+         Text(one.target), one.rate,
+         ErrorNameOf(*one.calls) + view.Named(": ", one.error)});
+  }
+  return table;
+}
+
 void AddRankings(const ClusterView& view, TopSummary* summary) {
-  TopTable hosts{
-      "hosts",
-      {"host", "type", "state", "calls_per_second", "refused_per_second"}};
+  TopTable hosts{"hosts",
+                 {"host", "type", "state", "calls_per_second",
+                  "refused_per_second", "failed_per_second", "age_us"}};
   for (const top::Host* host : view.hosts) {
     const bool ok = host->has_report();
+    const uint64_t uptime = host->report().uptime_micros();
     hosts.rows.push_back(
         {Text(host->name()), Text(host->type()), ok ? "ok" : "no data",
          ok ? Rate(host->report().calls_per_second()) : TopCell(),
-         ok ? Rate(host->report().refused_per_second()) : TopCell()});
+         ok ? Rate(host->report().refused_per_second()) : TopCell(),
+         uptime > 0 ? Rate(host->report().failed_per_second()) : TopCell(),
+         uptime > 0 ? uptime + host->age_micros() : TopCell()});
   }
   TopTable keys{"keys",
                 {"type", "key", "method", "calls_per_second", "handler_us",
@@ -102,7 +118,8 @@ void AddRankings(const ClusterView& view, TopSummary* summary) {
                                  one.record_bytes(), one.message_bytes()});
     }
   }
-  for (TopTable* table : {&hosts, &keys, &clients, &registries}) {
+  TopTable failures = FailuresTable(view);
+  for (TopTable* table : {&hosts, &keys, &clients, &registries, &failures}) {
     if (!view.detailed) table->rows.clear();
     const size_t shown = std::min(table->rows.size(), kRowsMax);
     table->rows_omitted = table->rows.size() - shown;

@@ -1,0 +1,123 @@
+#include <string>
+
+#include "gtest/gtest.h"
+#include "registry/top/call_source.h"
+#include "registry/top/legacy_fields.h"
+#include "registry/top/summary_fixture.h"
+
+namespace raregistry::registry {
+namespace {
+
+class HostChecksTest : public TopSummaryTest {
+ protected:
+  static void Fail(top::FailingCalls* calls, Error error, const char* text) {
+    calls->set_registry("carts");
+    calls->set_method("Add");
+    calls->set_calls(200);
+    calls->set_failed(150);
+    calls->set_millis(10'000);
+    calls->set_error(static_cast<uint32_t>(error));
+    calls->set_error_text(text);
+  }
+  top::CallerReport* AddCaller(size_t node, uint64_t id, const char* text) {
+    top::CallerReport* caller = reports[node].add_callers();
+    caller->set_id(id);
+    caller->set_name("shop@h" + std::to_string(id));
+    Fail(caller->add_failing(), Error::kUnavailable, text);
+    return caller;
+  }
+  top::KeyLoad* AddJob(const char* name) {
+    top::KeyLoad* job = load->add_keys();
+    job->set_key(name);
+    job->set_method("Mail");
+    job->set_calls_per_second(0.2F);
+    job->set_handler_micros(3'000'000);
+    job->set_caller_session(CallSource{CallSource::Kind::kMessages}.ToWire());
+    return job;
+  }
+};
+
+TEST_F(HostChecksTest, AHostReportsAHandlerThatKeepsThrowing) {
+  load->set_uptime_micros(7'000'000);
+  load->set_failed_per_second(15);
+  host->set_age_micros(1'000'000);
+  Expect("");
+  EXPECT_TRUE(JsonHas(R"("failed_per_second":15,"age_us":8000000)"));
+  Fail(load->add_failing(), Error::kInvalid, "no stock");
+  Expect(
+      "calls_failing: 75% of the calls to carts (Add) keep failing on bank@h1; "
+      "the commonest error is invalid: no stock.");
+  AddCaller(1, 4, "no stock");
+  EXPECT_TRUE(JsonHas("from shop@h4 to carts (Add) keep failing on bank@h1;"));
+  EXPECT_EQ(Summary().warnings.size(), 1U);
+}
+
+TEST_F(HostChecksTest, TheCallersOfATypeShareOneWarning) {
+  AddCaller(0, 1, "rare");
+  AddCaller(1, 2, "cut off");
+  AddCaller(2, 3, "cut off");
+  Expect(
+      "calls_failing: 75% of the calls from shop@h2 to carts (Add) keep "
+      "failing, as do those of 2 other programs; the commonest error is "
+      "unavailable: cut off.");
+  EXPECT_TRUE(JsonHas(
+      R"x({"caller":"shop@h1","target":"carts (Add)","failed_per_second":15,)x"
+      R"("error":"unavailable: rare"})"));
+}
+
+TEST_F(HostChecksTest, ACallersNewestReportWinsWithinItsAccount) {
+  AddCaller(0, 1, "cut off")->set_age_micros(3'000'000);
+  top::CallerReport* newer = AddCaller(1, 1, "");
+  newer->clear_failing();
+  Expect("");
+  newer->set_account("other");
+  EXPECT_TRUE(Warnings().starts_with("calls_failing"));
+}
+
+TEST_F(HostChecksTest, BriefRefusalsAreHealthy) {
+  load->set_refused_per_second(30);
+  load->set_refusals(top::HostReport::BRIEF);
+  Expect("");
+  load->set_refusals(top::HostReport::LASTING);
+  Expect("host_full: The host bank@h1 of carts refuses 30 calls/s.");
+}
+
+TEST_F(HostChecksTest, SlowJobsMatterOnlyIfWorkWaits) {
+  top::KeyLoad* first = AddJob("j1");
+  top::KeyLoad* second = AddJob("j2");
+  EXPECT_TRUE(Warnings().starts_with("slow_handler"));  // as in release 1.6
+  load->set_uptime_micros(1);
+  Expect("");
+  EXPECT_TRUE(JsonHas(R"("keys":[{"type":"carts","key":"a17")"));
+  first->set_wait_micros(2'000'000);
+  EXPECT_TRUE(Warnings().starts_with("slow_handler"));
+  first->set_message_wait_micros(9'000'000);
+  second->set_message_wait_micros(9'000'000);
+  Expect(
+      "slow_handler: The handler Mail of carts/j1 on bank@h1 takes 3000ms, and "
+      "is slow for other keys too; messages wait 9s.");
+}
+
+TEST_F(HostChecksTest, AHostsLoadIsThatOfItsMainCaller) {
+  client->set_name(host->name());
+  load->set_calls_per_second(40'000);
+  // A host of release 1.6 names only the callers of its keys.
+  EXPECT_TRUE(JsonHas("Work for shop@h4 makes the host bank@h1 send 49000"));
+  load->set_uptime_micros(1);
+  EXPECT_TRUE(JsonHas("Work for several callers makes the host"));
+  load->set_caller("cron@h5");
+  EXPECT_TRUE(JsonHas("Work for cron@h5 makes the host"));
+}
+
+TEST_F(HostChecksTest, HostlessTypesAreReadableByBothReleases) {
+  leader.add_hostless_types("blobs");
+  WriteLegacyFields(&leader);
+  EXPECT_EQ(leader.hosts().at(1).session(), 0U);
+  const std::string warnings = Warnings();
+  EXPECT_TRUE(warnings.starts_with("no_host"));
+  leader.clear_hostless_types();
+  Expect(warnings);
+}
+
+}  // namespace
+}  // namespace raregistry::registry
