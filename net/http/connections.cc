@@ -183,8 +183,7 @@ void HttpConnections::ReadRequests(ConnectionId id) {
       case RequestReader::Result::kNeedMore:
         return AwaitRestOfRequest(connection, was_in_body);
       case RequestReader::Result::kRefused:
-        meter_->OnResponse({connection->who.host, ""},
-                           registry::RequestClass::kWrite, reader.refusal());
+        Count(*connection, registry::RequestClass::kWrite, reader.refusal());
         return RefuseAndClose(connection, reader.refusal());
       case RequestReader::Result::kRequest:
         Serve(connection, received);
@@ -221,8 +220,6 @@ void HttpConnections::Serve(Connection* connection,
   const bool input_ended = connection->input_ended;
   connection->state = State::kServing;
   connection->request = request;
-  connection->sender.name = connection->who.host;
-  connection->sender.account.clear();
   connection->counted_as = HttpMeter::ClassOf(received.request);
   connection->keep_alive = received.request.keep_alive;
   connection->head = received.request.method == "HEAD";
@@ -263,9 +260,7 @@ void HttpConnections::Respond(RequestId id, const HttpResponse& response) {
           connection, RefusalFor(*connection, registry::kClientHoldsTooMuch));
     }
   }
-  if (connection->counted_as.has_value()) {
-    meter_->OnResponse(connection->sender, *connection->counted_as, response);
-  }
+  Count(*connection, connection->counted_as, response);
   Send(connection, EncodeResponse(response, Sender(), connection->keep_alive,
                                   connection->head));
   if (!connection->keep_alive) return CloseGracefully(connection);
@@ -387,11 +382,9 @@ void HttpConnections::Charge(Connection* connection) {
 }
 
 bool HttpConnections::Admit(RequestId id, const MemoryClaim& claim,
-                            const registry::HttpRequest& request,
-                            std::string_view account) {
+                            const registry::HttpRequest& request) {
   Connection* connection = Find(id);
   if (connection == nullptr) return false;
-  connection->sender.account = account;
   connection->claim = claim;
   connection->request_bytes = request.target.size() + request.body.size();
   Charge(connection);
@@ -406,7 +399,7 @@ bool HttpConnections::HasRoomForHold(RequestId id, const MemoryClaim& claim,
   connection->request_bytes = request.target.size() + request.body.size();
   Charge(connection);
   if (ChooseVictim(connection->id) != connection->id.value()) return true;
-  ++refusals_;
+  CountRefusal(connection, registry::kClientHoldsTooMuch);
   connection->hold_refused = true;
   return false;
 }
@@ -423,7 +416,7 @@ bool HttpConnections::AdmitWait(RequestId id) {
   memory_.Set(connection->id.value(), waiting);
   const bool admitted = ChooseVictim(connection->id) != connection->id.value();
   if (admitted) connection->claim = waiting.claim;
-  if (!admitted) ++refusals_;
+  if (!admitted) CountRefusal(connection, registry::kClientHoldsTooMuch);
   Charge(connection);
   return admitted;
 }
@@ -505,14 +498,6 @@ HttpResponse HttpConnections::RefusalFor(const Connection& connection,
       413,
       "the response does not fit into this node's memory; narrow the list with "
       "prefix=PREFIX, or read it in pages");
-}
-
-void HttpConnections::CountRefusal(Connection* connection,
-                                   std::string_view why) {
-  ++refusals_;
-  meter_->OnMemoryRefusal({connection->who.host, connection->sender.account},
-                          why);
-  connection->counted_as.reset();
 }
 
 void HttpConnections::Revoke(Connection* connection, std::string_view why) {

@@ -73,6 +73,11 @@ class HttpConnections {
   void OnTurnEnd();
   raft::Time NextDeadline() const;
 
+  // Names the request's account to the meter.
+  void SetAccount(RequestId id, std::string_view account) {
+    if (Connection* connection = Find(id)) connection->account = account;
+  }
+
   // These write the response. They ignore a request that is finished or lost.
   void Respond(RequestId id, const registry::HttpResponse& response);
   void RespondAndClose(RequestId id, const registry::HttpResponse& response);
@@ -90,7 +95,7 @@ class HttpConnections {
   // Charges a request to its client. Returns false if it was refused. Until
   // then, a request is exempt.
   bool Admit(RequestId id, const MemoryClaim& claim,
-             const registry::HttpRequest& request, std::string_view account);
+             const registry::HttpRequest& request);
   // Call it before Admit. If it returns false, the caller must serve a renewal
   // instead of the `hold`, and a refusal replaces that renewal's response.
   bool HasRoomForHold(RequestId id, const MemoryClaim& claim,
@@ -143,7 +148,7 @@ class HttpConnections {
     bool input_ended = false;
     // These describe the current request.
     RequestId request;
-    HttpMeter::Sender sender;
+    std::string account;
     // nullopt: the response is not to be counted.
     std::optional<registry::RequestClass> counted_as;
     bool keep_alive = true;
@@ -185,7 +190,18 @@ class HttpConnections {
   void Shed(registry::ConnectionId newcomer);
   registry::HttpResponse RefusalFor(const Connection& connection,
                                     std::string_view why) const;
-  void CountRefusal(Connection* connection, std::string_view why);
+  void Count(const Connection& connection,
+             std::optional<registry::RequestClass> request,
+             const registry::HttpResponse& response) {
+    if (!request.has_value()) return;
+    meter_->OnResponse({connection.who.host, connection.account}, *request,
+                       response);
+  }
+  void CountRefusal(Connection* connection, std::string_view why) {
+    ++refusals_;
+    meter_->OnMemoryRefusal({connection->who.host, connection->account}, why);
+    connection->counted_as.reset();
+  }
   // May destroy `connection`.
   void Revoke(Connection* connection, std::string_view why);
   void FinishRequest(Connection* connection);

@@ -294,6 +294,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     std::string_view account;
     const SecretStatus secret = admission_.StatusOf(request.secret, &account);
     meter_.OnRequest(who.host, account, connections_.full());
+    connections_.SetAccount(id, account);
     if (connections_.full()) {
       ++turned_away_;
       return connections_.RespondAndClose(
@@ -303,7 +304,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     const MemoryClaim claim{
         PayerOf(secret == SecretStatus::kAccount ? account : "", who.host),
         KindOfClaim(request, *target, request.body.size())};
-    if (!connections_.Admit(id, claim, request, account)) return;
+    if (!connections_.Admit(id, claim, request)) return;
     if (const auto page = ServeErrorPage(request, *target)) {
       return connections_.Respond(id, *page);
     }

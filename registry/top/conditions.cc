@@ -13,6 +13,8 @@ using enum Severity;
 
 constexpr std::string_view kOnlyHostsKnow =
     "Only actor hosts measure this, and the rules cover the nodes' metrics.";
+constexpr std::string_view kNoProgramMetrics =
+    "The metrics do not distinguish programs.";
 constexpr std::string_view kNeedsNoAction = "A notice needs no action.";
 
 constexpr ConditionSpec kRows[] = {
@@ -52,6 +54,18 @@ constexpr ConditionSpec kRows[] = {
      "Put new certificates into the `peer_tls` and `client_tls` directories."},
     {kFilesRejected, "files_rejected", kWarning, 15, "RaregistryFilesRefused",
      "", "Correct the file that the node's diagnostic log names."},
+    {kNodeRestarts, "node_restarts", kWarning, 70, "RaregistryRestarts", "",
+     "Read the node's diagnostic log and its supervisor's log, and check its "
+     "memory limit and its network."},
+    {kRepeatedElections, "repeated_elections", kWarning, 70,
+     "RaregistryLeaderChanges", "",
+     "Check the nodes for crashes, slow disks, CPU overload and network "
+     "problems."},
+    {kProgramRestarts, "program_restarts", kWarning, 70, "", kNoProgramMetrics,
+     "Read the program's log, and run `registryctl history` for its names."},
+    {kLostLeases, "lost_leases", kWarning, 70, "", kNoProgramMetrics,
+     "Find out why the program crashes, pauses or loses its network, or give "
+     "it a longer lease."},
     {kNoHost, "no_host", kCritical, 15, "RaregistryMessagesWaiting", "",
      "Start or restart the type's hosts. If the type is retired, stop its "
      "callers, and use `registryctl messages discard`."},
@@ -99,6 +113,16 @@ constexpr ConditionSpec kRows[] = {
      "A limit for the latency or the refusals depends on the application.",
      "Reduce the load, or raise the node's CPU limit, connection limit or "
      "quota."},
+    {kRefusals, "refusals", kWarning, 15, "RaregistryConnectionsFull", "",
+     "Slow down the named client, drain its backlog, or raise the limit."},
+    {kDenied, "denied", kWarning, 15, "", kNoProgramMetrics,
+     "Correct the client's secret, certificate or permissions, or stop the "
+     "client."},
+    {kRequestsFailing, "requests_failing", kCritical, 15, "", kNoProgramMetrics,
+     "Remove the cause that the error or an earlier warning names."},
+    {kUnanswered, "unanswered", kCritical, 15, "",
+     "The rules cover its causes, such as slow disks and members that lag.",
+     "Check the disks and the network of a majority of the voters."},
     {kMemberAway, "member_away", kNotice, 15, "", kNeedsNoAction,
      "Wait for the member before you stop another voter."},
     {kElection, "election", kNotice, 15, "", kNeedsNoAction,

@@ -35,7 +35,7 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
   TopTable table{
       "nodes",
       {"node", "role", "state", "requests_per_second", "refused_per_second",
-       "sync_us", "commit_us", "round_trip_us"}};
+       "sync_us", "commit_us", "round_trip_us", "failed_per_second", "age_us"}};
   uint64_t all_refused = 0;
   for (const NodeView& node : view.nodes) {
     const auto& [member, name, report, has_report, link] = node;
@@ -52,7 +52,11 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
     table.rows.push_back({name, role, state, has_report ? requests : TopCell(),
                           has_report ? refused : TopCell(),
                           Measured(report.sync().mean_micros()), commit,
-                          Measured(link.round_trip_micros())});
+                          Measured(link.round_trip_micros()),
+                          report.uptime_micros() > 0
+                              ? Rate(report.failed_per_second())
+                              : TopCell(),
+                          Measured(report.uptime_micros())});
     all_refused += refused;
     if (member->member.node == view.leader) summary->commit_us = commit;
   }
@@ -74,6 +78,17 @@ TopTable FailuresTable(const ClusterView& view) {
                                : "callers of " + Text(one.host->name()),
          Text(one.target), one.rate,
          ErrorNameOf(*one.calls) + view.Named(": ", one.error)});
+  }
+  return table;
+}
+
+TopTable LockQueuesOf(const ClusterView& view) {
+  TopTable table{"lock_queues",
+                 {"registry", "key", "waiters", "holder", "held_us"}};
+  if (view.newest == nullptr) return table;
+  for (const top::LockQueue& one : view.newest->report.lock_queues()) {
+    table.rows.push_back({Text(one.registry()), Text(one.key()), one.waiters(),
+                          Text(one.holder()), Measured(one.held_micros())});
   }
   return table;
 }
@@ -119,7 +134,9 @@ void AddRankings(const ClusterView& view, TopSummary* summary) {
     }
   }
   TopTable failures = FailuresTable(view);
-  for (TopTable* table : {&hosts, &keys, &clients, &registries, &failures}) {
+  TopTable locks = LockQueuesOf(view);
+  for (TopTable* table :
+       {&hosts, &keys, &clients, &registries, &locks, &failures}) {
     if (!view.detailed) table->rows.clear();
     const size_t shown = std::min(table->rows.size(), kRowsMax);
     table->rows_omitted = table->rows.size() - shown;

@@ -216,7 +216,7 @@ TEST_F(TopSummaryTest, LostMajority) {
       "unreachable: n3 does not respond at somewhere:1."
       "no_leader: The cluster has no leader, so requests fail; 1 of 3 members "
       "responded.");
-  EXPECT_EQ(Summary().tables[0].rows[1].back(), TopCell());
+  EXPECT_EQ(Summary().tables[0].rows[1][7], TopCell());
   EXPECT_TRUE(JsonHas("a17"));
 }
 

@@ -1,18 +1,174 @@
-// Checks what clients suffer, whatever the cause.
+// The checks that begin from what clients suffer, whatever the cause.
 #include <algorithm>
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
 #include <string>
+#include <tuple>
+#include <utility>
+#include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "registry/text/plain_detail.h"
+#include "registry/text/utf8.h"
 #include "registry/top/checks.h"
 #include "registry/top/figures_text.h"
+#include "registry/top/recent_events.h"
 
 namespace raregistry::registry {
 namespace {
+
+using top::FailingRequests;
+
+constexpr size_t kRepeatsMin = 3;
+// Peers cannot tell a crash from an operator's restart.
+constexpr size_t kSeenRestartsMin = 4;
+// Events have stopped repeating after twice their gap, within these bounds.
+constexpr uint64_t kQuietMicrosMin = 15'000'000;
+constexpr uint64_t kQuietMicrosMax = 60'000'000;
+constexpr uint64_t kUnansweredMicros = 3'000'000;
+constexpr uint64_t kUnansweredMeanMicros = 2'000'000;
+
+// Returns " 3 times in the last 12s", or "" unless the events keep repeating.
+std::string RepeatsText(std::vector<uint64_t> ages, size_t count_min) {
+  std::erase_if(ages, [](uint64_t age) {
+    return std::cmp_greater(age, kEventMemory.value());
+  });
+  if (ages.size() < count_min) return "";
+  std::ranges::sort(ages);
+  const uint64_t gap = (ages[count_min - 1] - ages[0]) / (count_min - 1);
+  if (ages[0] > std::clamp(2 * gap, kQuietMicrosMin, kQuietMicrosMax)) {
+    return "";
+  }
+  return absl::StrCat(" ", ages.size(), " times in the last ",
+                      ages.back() / 1'000'000 + 1, "s");
+}
+
+// The longest list that another node has of this node's events.
+template <typename F>
+std::vector<uint64_t> SeenByPeers(const ClusterView& view, const NodeView& node,
+                                  const F& ages_in) {
+  std::vector<uint64_t> longest;
+  for (const NodeView& observer : view.nodes) {
+    for (const top::Restarts& seen : observer.report.restarts()) {
+      const auto& ages = ages_in(seen);
+      if (seen.node() == node.member->member.node.slot &&
+          std::cmp_greater(ages.size(), longest.size())) {
+        longest.assign(ages.begin(), ages.end());
+      }
+    }
+  }
+  return longest;
+}
+
+// A rolling restart also restarts the observers, so none of them counts far.
+void CheckRestartsOf(const ClusterView& view, const NodeView& node,
+                     Findings* found) {
+  const auto warns = [&](const char* what, std::vector<uint64_t> ages,
+                         size_t count_min) {
+    const std::string text = RepeatsText(std::move(ages), count_min);
+    if (text.empty()) return false;
+    found->Add(Condition::kNodeRestarts, node.name, what, text);
+    return true;
+  };
+  const auto& crashes = node.report.crash_age_micros();
+  const auto restarts = [](const auto& seen) { return seen.age_micros(); };
+  const auto absences = [](const auto& seen) {
+    return seen.absence_age_micros();
+  };
+  if (warns(" has crashed or been killed", {crashes.begin(), crashes.end()},
+            kRepeatsMin) ||
+      warns(" has restarted", SeenByPeers(view, node, restarts),
+            kSeenRestartsMin)) {
+    return;
+  }
+  warns(" has stopped responding to the leader",
+        SeenByPeers(view, node, absences), kRepeatsMin);
+}
+
+void CheckUnplannedElections(const ClusterView& view, Findings* found) {
+  std::map<uint64_t, uint64_t> age_of_term;
+  for (const NodeView& node : view.nodes) {
+    for (const top::Election& election : node.report.elections()) {
+      // A node that was down learns of an election late.
+      uint64_t& age = age_of_term[election.term()];
+      age = std::max(age, election.age_micros());
+    }
+  }
+  for (const NodeView& node : view.nodes) {
+    for (const uint64_t term : node.report.transfer_terms()) {
+      age_of_term.erase(term);
+    }
+  }
+  std::vector<uint64_t> ages;
+  ages.reserve(age_of_term.size());
+  for (const auto& [term, age] : age_of_term) ages.push_back(age);
+  const std::string text = RepeatsText(std::move(ages), kRepeatsMin);
+  if (text.empty()) return;
+  found->Add(Condition::kRepeatedElections, "The cluster has lost its leader",
+             text);
+}
+
+// By the revision of the loss.
+using ProgramLosses = std::map<uint64_t, const top::LostProgram::Loss*>;
+
+void CheckLossesOf(const ClusterView& view, const std::string& name,
+                   const ProgramLosses& losses, Findings* found) {
+  std::vector<uint64_t> ages;
+  const top::LostProgram::Loss* last = nullptr;
+  for (const auto& [revision, loss] : losses) {
+    // As in ProgramMeter, which sees only the terms of one leader.
+    if (last != nullptr && loss->session() < last->revision()) continue;
+    ages.push_back(loss->age_micros());
+    last = loss;
+  }
+  const std::string text = RepeatsText(std::move(ages), kRepeatsMin);
+  if (last == nullptr || text.empty()) return;
+  found->Add(
+      last->expired() ? Condition::kLostLeases : Condition::kProgramRestarts,
+      view.Named("The program ", name, "A program"),
+      last->expired() ? " has lost its lease" : " has died or been evicted",
+      text, "; its last session was ", last->session());
+}
+
+void CheckLostPrograms(const ClusterView& view, Findings* found) {
+  std::map<std::string, ProgramLosses> named;
+  for (const NodeView& node : view.nodes) {
+    for (const top::LostProgram& program : node.report.lost_programs()) {
+      ProgramLosses losses;
+      for (const auto& loss : program.losses()) losses[loss.revision()] = &loss;
+      if (program.name().empty()) {
+        CheckLossesOf(view, "", losses, found);
+      } else {
+        named[program.name()].merge(losses);
+      }
+    }
+  }
+  for (const auto& [name, losses] : named) {
+    CheckLossesOf(view, name, losses, found);
+  }
+}
+
+// Whether NodeReport::refused_per_second counts these refusals.
+bool IsRefusalForLoad(const FailingRequests& row) {
+  return row.cause() == FailingRequests::OVERLOAD ||
+         row.cause() == FailingRequests::REQUEST_QUOTA ||
+         (row.cause() == FailingRequests::CONNECTIONS && row.http());
+}
+
+// A node of release 1.6 has no uptime, and does not tell how long it refuses.
+bool RefusesForLoad(const top::NodeReport& report) {
+  return report.refused_per_second() >= 1 &&
+         (report.uptime_micros() == 0 ||
+          std::ranges::any_of(report.failing(), IsRefusalForLoad));
+}
 
 void CheckLoad(const ClusterView& view, const NodeView& node, Findings* found) {
   const uint64_t total = std::max(Rate(node.report.requests_per_second()),
                                   Rate(node.report.http_requests_per_second()));
   const uint64_t commit = node.report.commit().mean_micros();
-  const bool refuses = node.report.refused_per_second() >= 1;
+  const bool refuses = RefusesForLoad(node.report);
   const bool lags = commit >= kSlowMicros && total >= kFloodRequestsPerSecond &&
                     !found->Has(Condition::kSlowDisk) &&
                     !found->Has(Condition::kSlowLink);
@@ -41,15 +197,121 @@ void CheckLoad(const ClusterView& view, const NodeView& node, Findings* found) {
              refuses ? " or an account's quota" : "");
 }
 
+const char* LimitText(FailingRequests::Cause cause) {
+  switch (cause) {
+    case FailingRequests::OVERLOAD:
+      return "requests, because too many wait";
+    case FailingRequests::REQUEST_QUOTA:
+      return "requests at an account's requests_per_second";
+    case FailingRequests::SESSION_QUOTA:
+      return "sessions at an account's sessions_per_account";
+    case FailingRequests::CONNECTIONS:
+      return "connections, because too many are open";
+    case FailingRequests::HTTP_MEMORY:
+      return "requests, because the HTTP front end's memory is used up";
+    case FailingRequests::WATCHES:
+      return "watches, because it has too many";
+    case FailingRequests::MESSAGES:
+      return "messages, because a backlog has used up its share of the memory";
+    case FailingRequests::STORAGE:
+      return "writes for lack of disk space or memory";
+    case FailingRequests::TOO_LARGE:
+      return "writes that are too large";
+    default:
+      return "requests at a limit";
+  }
+}
+
+std::string CommonestError(const ClusterView& view,
+                           const FailingRequests& row) {
+  if (row.error().empty()) return "";
+  const Error error = ErrorFromString(row.error()).value_or(Error::kOk);
+  return "; the commonest error is " + EscapedForDisplay(row.error()) +
+         view.Named(": ", PlainDetail(error, row.detail()));
+}
+
+void ReportFailing(const ClusterView& view, const NodeView& node,
+                   const FailingRequests& row, Findings* found) {
+  const std::string client =
+      view.Named(row.http() ? "the HTTP client " : "the client ", row.client(),
+                 row.http() ? "an HTTP client" : "a client") +
+      view.Named(" of the account ", row.account());
+  const std::string pace = absl::StrCat(" (", Rate(row.per_second()), "/s for ",
+                                        row.seconds(), "s)");
+  const std::string error = CommonestError(view, row);
+  switch (row.cause()) {
+    case FailingRequests::WRITES:
+    case FailingRequests::READS:
+      return found->Add(
+          Condition::kRequestsFailing,
+          row.cause() == FailingRequests::WRITES ? "Writes of " : "Reads of ",
+          client, " keep failing on ", node.name, pace, error);
+    case FailingRequests::DENIED:
+      return found->Add(Condition::kDenied, node.name,
+                        " keeps denying requests of ", client, pace, error);
+    case FailingRequests::CERTIFICATES:
+      return found->Add(Condition::kDenied, node.name,
+                        " keeps rejecting the certificates of clients", pace);
+    default:
+      return found->Add(Condition::kRefusals, node.name, " keeps refusing ",
+                        LimitText(row.cause()), pace,
+                        view.detailed && !row.client().empty()
+                            ? ", such as those of " + client
+                            : "",
+                        error);
+  }
+}
+
+void CheckUnanswered(const NodeView& node, Findings* found) {
+  const top::NodeReport& report = node.report;
+  if (report.unanswered_write_micros() >= kUnansweredMicros) {
+    found->Add(Condition::kUnanswered, "Writes have waited on ", node.name,
+               " for ", TopTimeText(report.unanswered_write_micros()));
+  } else if (report.commit().mean_micros() >= kUnansweredMeanMicros) {
+    found->Add(Condition::kUnanswered, "Writes wait on ", node.name, " for ",
+               TopTimeText(report.commit().mean_micros()), " on average");
+  } else if (report.unanswered_read_micros() >= kUnansweredMicros) {
+    found->Add(Condition::kUnanswered, "Reads have waited on ", node.name,
+               " for ", TopTimeText(report.unanswered_read_micros()));
+  }
+}
+
+// A client that fails on several nodes is reported for the worst of them.
+void CheckFailing(const ClusterView& view, bool load_is_checked,
+                  Findings* found) {
+  using Row = std::pair<const NodeView*, const FailingRequests*>;
+  std::multimap<uint64_t, Row, std::greater<>> worst;
+  for (const NodeView& node : view.nodes) {
+    const bool load_is_told = load_is_checked && RefusesForLoad(node.report);
+    for (const FailingRequests& row : node.report.failing()) {
+      if (load_is_told && IsRefusalForLoad(row)) continue;
+      worst.emplace(Rate(row.per_second()), Row(&node, &row));
+    }
+  }
+  std::set<std::tuple<int, std::string, std::string>> told;
+  for (const auto& [rate, one] : worst) {
+    const auto [node, row] = one;
+    if (told.emplace(row->cause(), row->client(), row->account()).second) {
+      ReportFailing(view, *node, *row, found);
+    }
+  }
+}
+
 }  // namespace
 
 void CheckSymptoms(const ClusterView& view, Findings* found) {
+  for (const NodeView& node : view.nodes) CheckRestartsOf(view, node, found);
+  CheckUnplannedElections(view, found);
+  CheckLostPrograms(view, found);
   // These explain the nodes' refusals, so no client is to blame.
-  for (const Condition cause :
-       {Condition::kNoLeader, Condition::kMemory, Condition::kDiskFull}) {
-    if (found->Has(cause)) return;
+  const bool explained = found->Has(Condition::kNoLeader) ||
+                         found->Has(Condition::kMemory) ||
+                         found->Has(Condition::kDiskFull);
+  for (const NodeView& node : view.nodes) {
+    if (!explained) CheckLoad(view, node, found);
+    CheckUnanswered(node, found);
   }
-  for (const NodeView& node : view.nodes) CheckLoad(view, node, found);
+  CheckFailing(view, !explained, found);
 }
 
 }  // namespace raregistry::registry

@@ -1,0 +1,400 @@
+// Incidents and healthy loads, from the requests to the warnings.
+#include <array>
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "gmock/gmock.h"
+#include "gtest/gtest.h"
+#include "registry/replica/testing/replica_harness.h"
+#include "registry/top/failure_meter.h"
+#include "registry/top/node_meter.h"
+#include "registry/top/summary.h"
+
+namespace raregistry::registry {
+namespace {
+
+using testing::ContainsRegex;
+using testing::HasSubstr;
+using testing::Not;
+
+// Three nodes, and the unique registry "locks".
+class SymptomsTest : public testing::Test {
+ protected:
+  struct App {
+    ReplicaHarness::Outsider* link = nullptr;
+    SessionId session = {};
+    Sequence sequence = {};
+  };
+
+  void Start() {
+    for (size_t i = 0; i < meters.size(); ++i) Boot(i);
+    Pass(2'000);
+    App setup = Open("setup");
+    Do(&setup, CreateRegistry{"locks"});
+    Do(&setup,
+       ChangeAccount{"guest", CreateAccount{{{Right::kRead}}, Secret('g')}});
+  }
+  void Boot(size_t i) {
+    ReplicaOptions options = world.Options(i);
+    options.limits = limits;
+    options.storage.segment_bytes = 1 << 20;
+    ASSERT_TRUE(world.Boot(i, options).ok());
+    world.replica(i).SetAdminSecret(Secret('A'));
+    meters[i] =
+        NodeMeter::Create(&world.replica(i).node(), sources, world.now());
+    world.replica(i).SetMeter(meters[i].get());
+  }
+  void Restart(size_t i) {
+    world.Kill(i);
+    meters[i].reset();
+    Pass(1'000);
+    Boot(i);
+    Pass(2'000);
+  }
+  void Pass(int millis) {
+    for (; millis > 0; millis -= 50) {
+      world.Run(raft::Millis(50));
+      EndTurns();
+    }
+  }
+  void EndTurns() {
+    for (size_t i = 0; i < meters.size(); ++i) {
+      if (meters[i] == nullptr) continue;
+      meters[i]->Add(world.replica(i).TakeLostSessions());
+      meters[i]->OnTurnEnd(world.now());
+    }
+  }
+  // Five times a second.
+  void Repeat(int seconds, const std::function<void()>& action) {
+    for (int i = 0; i < 5 * seconds; ++i) {
+      action();
+      Pass(200);
+    }
+  }
+
+  static std::string Secret(char letter) {
+    return std::string(kSecretHashBytes, letter);
+  }
+  App Connect(size_t node, const std::string& name, char secret = 'A') {
+    App app{world.Dial(node, Listener::kClient)};
+    world.Write(app.link,
+                ReplicaHarness::HelloFrame(
+                    {.secret_sha256 = Secret(secret), .client_name = name}));
+    return app;
+  }
+  App Open(const std::string& program, int ttl_millis = 0,
+           std::string nonce = "") {
+    if (nonce.empty()) nonce = std::to_string(++serial);
+    nonce.resize(kNonceBytesMin, '.');
+    App app = Connect(world.Leader(), program);
+    const OpenSession open{nonce, raft::Millis(ttl_millis), {"h", program}};
+    app.session = world.Do(app.link, {.operation = open}).session;
+    return app;
+  }
+  static Command Next(App* app, Operation operation) {
+    ++app->sequence;
+    return {app->session, app->sequence, app->sequence, std::move(operation)};
+  }
+  Error Do(App* app, Operation operation) {
+    return world.Do(app->link, Next(app, std::move(operation))).error;
+  }
+  // Ignores the response.
+  void Send(const App& app, RequestBody body) {
+    app.link->received.clear();
+    world.Write(app.link,
+                ReplicaHarness::RequestFrame(++serial, std::move(body)));
+  }
+  App Hold(const std::string& program, int ttl_millis,
+           const std::string& nonce = "") {
+    App app = Open(program, ttl_millis, nonce);
+    EXPECT_EQ(Do(&app, Register{"locks", std::to_string(++serial)}),
+              Error::kOk);
+    return app;
+  }
+  // As an HTTP front end does.
+  void Renew(const App& app) {
+    world.Ask<KeepAliveReply>(app.link, KeepAliveRequest{app.session});
+  }
+  void Crash(const App& app) {
+    world.Ask<KeepAliveReply>(
+        app.link, KeepAliveRequest{app.session, {}, raft::Duration(0)});
+    world.replica(app.link->host).OnEnded(app.link->id);
+    Pass(500);
+  }
+  void Transfer() {
+    world.Ask<TransferReply>(Connect(world.Leader(), "ctl").link,
+                             TransferRequest{});
+    Pass(200);
+  }
+
+  TopSummary Summary(char secret = 'A') {
+    Pass(500);
+    std::vector<MemberReport> members;
+    for (size_t i = 0; i < meters.size(); ++i) {
+      const App viewer = Connect(i, "top", secret);
+      members.push_back(
+          {{.node = ReplicaHarness::Id(i)},
+           world.Ask<StatusReply>(viewer.link, StatusRequest{.top = true})});
+      world.Close(viewer.link);
+    }
+    return SummarizeTop(members);
+  }
+  std::string Warnings(char secret = 'A') {
+    std::string all;
+    for (const TopWarning& warning : Summary(secret).warnings) {
+      all += std::string(warning.kind()) + ": " + warning.text + "\n";
+    }
+    return all;
+  }
+  // The warning must remain for a guest, but without the names.
+  void ExpectThenClear(const std::string& pattern) {
+    EXPECT_THAT(Warnings(), ContainsRegex(pattern));
+    EXPECT_THAT(Warnings('g'), HasSubstr(pattern.substr(0, pattern.find(':'))));
+    for (size_t i = 0; i < meters.size(); ++i) {
+      const auto status = world.Ask<StatusReply>(Connect(i, "top", 'g').link,
+                                                 StatusRequest{.top = true});
+      EXPECT_THAT(status.top, Not(ContainsRegex("shop|admin|locks|registry")));
+    }
+    Pass(15'000);
+    EXPECT_EQ(Warnings(), "");
+  }
+
+  std::array<std::unique_ptr<NodeMeter>, 3> meters;
+  ReplicaHarness world{3};
+  Limits limits;
+  NodeMeter::Sources sources;
+  uint64_t serial = 1'000'000;
+};
+
+TEST_F(SymptomsTest, OneProgramsWritesKeepFailingBesideABusierProgram) {
+  Start();
+  App shop = Open("shop");
+  App bank = Open("bank");
+  const auto write = [&] {
+    EXPECT_EQ(Do(&shop, Register{"dropped", "k"}), Error::kNotFound);
+    for (int i = 0; i < 10; ++i) {
+      world.Ask<ReadReply>(shop.link, ReadRequest{Lookup{"locks", "k"}});
+      Do(&bank, Register{"locks", "k"});
+    }
+  };
+  Repeat(6, write);
+  EXPECT_EQ(Warnings(), "");
+  Repeat(5, write);
+  ExpectThenClear(
+      "requests_failing: Writes of the client shop of the account admin keep "
+      "failing on n. .*not_found: the registry does not exist");
+}
+
+TEST_F(SymptomsTest, AWrongSecret) {
+  Start();
+  Repeat(11, [&] {
+    const App shop = Connect(0, "shop", 'x');
+    Send(shop, ReadRequest{Lookup{"locks", "k"}});
+    Pass(50);
+    world.Close(shop.link);
+  });
+  ExpectThenClear("denied: n1 keeps denying requests of the client shop");
+}
+
+TEST_F(SymptomsTest, ALimitKeepsRefusing) {
+  Start();
+  App shop = Open("shop");
+  const Register large{"locks", "k", std::string(kValueBytesMax + 1, 'v')};
+  Repeat(11, [&] { Send(shop, ReplicaHarness::Encoded(Next(&shop, large))); });
+  ExpectThenClear(
+      "refusals: n. keeps refusing writes that are too large.*shop");
+}
+
+TEST_F(SymptomsTest, RejectedConnectionsAndCertificates) {
+  NodeMeter::Rejections rejections;
+  sources.rejections = [&rejections] { return rejections; };
+  Start();
+  Repeat(11, [&] { ++rejections.at_limit; });
+  ExpectThenClear("refusals: n. keeps refusing connections");
+  Repeat(11, [&] { ++rejections.certificates; });
+  ExpectThenClear("denied: n. keeps rejecting the certificates");
+}
+
+TEST_F(SymptomsTest, AQuotaMattersOnlyIfItKeepsRefusing) {
+  limits.requests_per_second = 20;
+  Start();
+  const App shop = Connect(0, "shop", 'g');
+  const auto burst = [&] {
+    for (int i = 0; i < 60; ++i) Send(shop, ReadRequest{Lookup{"locks", "k"}});
+  };
+  Repeat(5, burst);  // as long as a client retries one request
+  for (int i = 0; i < 24; ++i) EXPECT_EQ(Warnings(), "");
+  Repeat(11, burst);
+  EXPECT_THAT(Warnings(), testing::MatchesRegex("flood: [^\n]*shop[^\n]*\n"));
+}
+
+TEST_F(SymptomsTest, WritesStayUnanswered) {
+  Start();
+  App shop = Open("shop");
+  for (size_t i = 0; i < meters.size(); ++i) world.disk(i).held = true;
+  Send(shop, ReplicaHarness::Encoded(Next(&shop, Register{"locks", "k"})));
+  Pass(3'000);
+  EXPECT_THAT(Warnings(), HasSubstr("unanswered: Writes have waited on n"));
+  for (size_t i = 0; i < meters.size(); ++i) world.disk(i).held = false;
+  Pass(15'000);
+  EXPECT_EQ(Warnings(), "");
+}
+
+// No node lives through all three elections.
+TEST_F(SymptomsTest, EachLeaderInTurnIsKilled) {
+  Start();
+  for (size_t i = 0; i < meters.size(); ++i) {
+    EXPECT_EQ(Warnings(), "");
+    world.Ask<TransferReply>(Connect(world.Leader(), "ctl").link,
+                             TransferRequest{ReplicaHarness::Id(i)});
+    Pass(200);
+    Restart(i);
+  }
+  ExpectThenClear(
+      "repeated_elections: The cluster has lost its leader 3 times");
+}
+
+TEST_F(SymptomsTest, AFollowerKeepsRestartingOrFallingSilent) {
+  Start();
+  const size_t follower = (world.Leader() + 1) % meters.size();
+  for (int i = 0; i < 4; ++i) Restart(follower);
+  ExpectThenClear("node_restarts: n. has restarted 4 times");
+  for (int i = 0; i < 3; ++i) {
+    world.delay_to[follower] = raft::Millis(4'500);
+    Pass(4'500);
+    world.delay_to[follower] = {};
+    Pass(2'000);
+  }
+  ExpectThenClear("node_restarts: n. has stopped responding to the leader 3");
+}
+
+TEST_F(SymptomsTest, ANodeKnowsItsOwnCrashes) {
+  sources.crashes = {world.now(), raft::Time(2), raft::Time(1)};
+  Start();
+  ExpectThenClear("node_restarts: n1 has crashed or been killed 3 times");
+}
+
+TEST_F(SymptomsTest, AProgramKeepsDyingUnderChangingLeaders) {
+  Start();
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_EQ(Warnings(), "");
+    Transfer();
+    Crash(Hold("shop", 10'000));
+  }
+  EXPECT_THAT(Warnings(), HasSubstr("program_restarts: The program shop@h has "
+                                    "died or been evicted 3 times"));
+}
+
+TEST_F(SymptomsTest, ALeaseIsLostAgainAndAgain) {
+  Start();
+  for (const std::string program : {"shop", ""}) {
+    for (int i = 0; i < 3; ++i) {
+      const App app = Hold(program, 1'000, "same session name");
+      Repeat(1, [&] { Renew(app); });
+      Pass(1'500);
+    }
+    ExpectThenClear(program.empty()
+                        ? "lost_leases: A program has lost its lease 3 times"
+                        : "lost_leases: The program shop@h has lost its lease");
+  }
+}
+
+TEST_F(SymptomsTest, RollingRestartsAndTransfersAreHealthy) {
+  Start();
+  for (size_t i = 0; i < 4 * meters.size(); ++i) {
+    if (world.Leader() == i % meters.size()) Transfer();
+    Restart(i % meters.size());
+    Transfer();
+    EXPECT_EQ(Warnings(), "");
+  }
+}
+
+TEST_F(SymptomsTest, ARollingDeployIsHealthyEvenIfItKills) {
+  Start();
+  std::vector<App> instances(6);
+  for (App& app : instances) app = Hold("shop", 10'000);
+  for (App& app : instances) Crash(std::exchange(app, Hold("shop", 10'000)));
+  EXPECT_EQ(Warnings(), "");
+}
+
+TEST_F(SymptomsTest, UnrenewedLeasesAndShortLivedProgramsAreHealthy) {
+  Start();
+  Repeat(12, [&] {
+    Hold("cron", 1'000);
+    const App curl = Hold("curl", 1'000);
+    Renew(curl);  // while the front end registers a second name
+    App job = Hold("job", 1'000);
+    Renew(job);
+    const std::string own = std::to_string(++serial);
+    EXPECT_EQ(Do(&job, Register{own, "k"}), Error::kNotFound);
+    Do(&job, CreateRegistry{own});
+    Do(&job, EndSession{});
+  });
+  EXPECT_EQ(Warnings(), "");
+}
+
+TEST_F(SymptomsTest, ContentionAndOccasionalErrorsAreHealthy) {
+  Start();
+  App holder = Open("holder");
+  App rival = Open("rival");
+  App sloppy = Open("sloppy");
+  Do(&holder, Register{"locks", "k", "v"});
+  uint64_t waiters = 0;
+  Repeat(12, [&] {
+    EXPECT_EQ(Do(&rival, Register{"locks", "k"}), Error::kAlreadyRegistered);
+    EXPECT_EQ(Do(&rival, Claim{"locks", "k", {}, ++waiters}), Error::kOk);
+    EXPECT_EQ(
+        Do(&holder, UpdateValue{"locks", "k", SetValue{"w"}, Revision(1)}),
+        Error::kConflict);
+    Do(&sloppy, Register{"typo", "k"});
+    for (int i = 0; i < 9; ++i) Do(&sloppy, Register{"locks", "own"});
+  });
+  EXPECT_EQ(Warnings(), "");
+  JsonWriter json;
+  WriteTop(Summary(), &json);
+  EXPECT_THAT(json.Take(),
+              testing::AllOf(
+                  ContainsRegex(R"("failed_per_second":[45],"age_us":1[45])"),
+                  ContainsRegex(R"("registry":"locks","key":"k","waiters":60,)"
+                                R"("holder":"holder@h","held_us":1[12])")));
+}
+
+TEST(FailureCauseTest, NamesEachLimit) {
+  using top::FailingRequests;
+  const auto cause = [](Error error, std::string_view detail) {
+    return CauseOfFailure(error, std::string(detail) + "7",
+                          RequestClass::kWrite);
+  };
+  EXPECT_EQ(cause(Error::kNoSpace, kTooManyMessages),
+            FailingRequests::MESSAGES);
+  EXPECT_EQ(cause(Error::kNoSpace, kTooManySessions),
+            FailingRequests::SESSION_QUOTA);
+  EXPECT_EQ(cause(Error::kNoSpace, kDiskFull), FailingRequests::STORAGE);
+  EXPECT_EQ(cause(Error::kNoSpace, "queue"), FailingRequests::OTHER_LIMIT);
+  EXPECT_EQ(cause(Error::kUnavailable, kTooManyWatches),
+            FailingRequests::WATCHES);
+  EXPECT_EQ(cause(Error::kOutcomeUnknown, ""), FailingRequests::WRITES);
+}
+
+TEST(FailureMeterTest, FollowsTheCommonestErrorAndBoundsItsRows) {
+  FailureMeter meter;
+  for (int64_t second = 1; second <= 20; ++second) {
+    meter.Advance(raft::Time(second * 1'000'000));
+    for (int client = 0; client < 1'000; ++client) {
+      meter.OnFailure(top::FailingRequests::DENIED,
+                      {std::to_string(client), ""}, Error::kPermissionDenied,
+                      second < 17 ? "old" : "new");
+    }
+  }
+  const std::vector<top::FailingRequests> rows = meter.Sustained();
+  ASSERT_EQ(rows.size(), 5U);
+  EXPECT_EQ(rows[0].detail(), "new");
+  meter.Advance(raft::Time(31'000'000));
+  EXPECT_TRUE(meter.idle());
+}
+
+}  // namespace
+}  // namespace raregistry::registry
