@@ -184,17 +184,21 @@ void CheckLoad(const ClusterView& view, const NodeView& node, Findings* found) {
       std::ranges::any_of(node.report.clients(), [total](const auto& one) {
         return one.indirect() && 2 * Rate(one.requests_per_second()) >= total;
       });
+  std::string of_host;
   for (const auto& [via, client] : view.clients) {
     const uint64_t rate = Rate(client->requests_per_second());
-    if (client->indirect() || (via != &node && !relayed) || 2 * rate < total ||
-        WorksForCallers(view, *client)) {
+    if (client->indirect() || (via != &node && !relayed) || 2 * rate < total) {
+      continue;
+    }
+    if (WorksForCallers(view, *client)) {
+      of_host = ". " + HostLoadText(view, *client, rate);
       continue;
     }
     return found->Add(Condition::kFlood, view.Sends(*client, rate), ", and ",
                       harm);
   }
   found->Add(Condition::kOverloaded, harm, " because of its load",
-             refuses ? " or an account's quota" : "");
+             refuses ? " or an account's quota" : "", of_host);
 }
 
 const char* LimitText(FailingRequests::Cause cause) {
