@@ -55,8 +55,8 @@ bool HasResponded(const NodeView& node) {
 }
 
 bool HasJustStarted(const NodeView& node) {
-  return node.report.has_upkeep() &&
-         node.report.upkeep().running_micros() < kRestartMicros;
+  const uint64_t uptime = node.report.uptime_micros();
+  return uptime > 0 && uptime < kRestartMicros;
 }
 
 class NodeChecks {

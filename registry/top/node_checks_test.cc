@@ -14,7 +14,8 @@ class NodeChecksTest : public TopSummaryTest {
   NodeChecksTest() {
     leader.clear_clients();  // The main client would be a notice.
     for (const size_t node : {0, 1, 2}) {
-      Upkeep(node).set_running_micros(3'600'000'000);
+      Upkeep(node).set_leaderless_micros(0);
+      reports[node].set_uptime_micros(3'600'000'000);
     }
   }
 
@@ -46,12 +47,12 @@ TEST_F(NodeChecksTest, ARollingRestartIsOnlyANotice) {
             "restarting.");
   members[2].status = restarted;
   StatusOf(2).leader = raft::kNobody;
-  Upkeep(2).set_running_micros(100'000);
+  reports[2].set_uptime_micros(100'000);
   Expect("");
   EXPECT_TRUE(Notices().starts_with("member_away: n3 is looking"));
   StatusOf(2).leader = restarted.leader;
   Expect("");  // It is catching up.
-  Upkeep(2).set_running_micros(10'000'000);
+  reports[2].set_uptime_micros(10'000'000);
   EXPECT_TRUE(Warnings().starts_with("stalled: n3: the leader cannot reach"));
 }
 

@@ -118,7 +118,6 @@ void UpkeepMeter::NoteMissing(const raft::Raft& raft, raft::Time now) {
 void UpkeepMeter::AddTo(const Node& node, raft::Time now,
                         top::Upkeep* out) const {
   const raft::Raft& raft = node.raft();
-  out->set_running_micros((now - started_).value());
   out->set_leaderless_micros((now - led_at_).value());
   if (raft.role() != raft::Role::kLeader) return;
   for (const raft::Peer& peer : raft.peers()) {

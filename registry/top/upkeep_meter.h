@@ -12,7 +12,7 @@ namespace raregistry::registry {
 
 class UpkeepMeter {
  public:
-  explicit UpkeepMeter(raft::Time now) : started_(now), led_at_(now) {}
+  explicit UpkeepMeter(raft::Time now) : led_at_(now) {}
 
   void OnTurnEnd(const raft::Raft& raft, raft::Time now);
   void AddTo(const Node& node, raft::Time now, top::Upkeep* out) const;
@@ -27,7 +27,6 @@ class UpkeepMeter {
 
   void NoteMissing(const raft::Raft& raft, raft::Time now);
 
-  const raft::Time started_;
   raft::Time led_at_;  // when this node last knew a leader
   raft::Time next_sample_;
   // Followers keep this too, so that a member that has long been down does not
