@@ -228,7 +228,10 @@ void ReplicaConnections::QueueToRemoteClient(Reply* reply, size_t host_bytes) {
   if (found == remote_clients_.end()) return;
   const auto [node, client] = found->second;
   if (!IsIntact(node, tunnels_.at(node))) return;
-  if (IsQueueFullerThan(*FindPeer(node), 3)) {
+  // Relayed reports must leave room for the responses to programs.
+  const bool report = options_->behavior.relays_statuses() &&
+                      std::holds_alternative<StatusReply>(reply->response.body);
+  if (IsQueueFullerThan(*FindPeer(node), report ? 1 : 3)) {
     // The follower confirms with kClose.
     ++counters_.clients_overrun;
     remote_clients_.erase(found);

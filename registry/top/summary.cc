@@ -20,15 +20,27 @@ TopCell Measured(uint64_t value) {
 std::string Text(const std::string& text) { return EscapedForDisplay(text); }
 
 // The view has only one cluster's members, so it cannot show this condition.
-void CheckStrangers(const std::vector<StatusReply>& heard, Findings* found) {
-  if (found->Has(Condition::kDifferentClusters)) return;
+void CheckStrangers(const std::vector<StatusReply>& heard, bool other_founding,
+                    Findings* found) {
+  bool differ = other_founding;
   for (const StatusReply& one : heard) {
     for (const StatusReply& other : heard) {
-      if (!InDifferentClusters(one, other)) continue;
-      return found->Add(Condition::kDifferentClusters,
-                        "The endpoints lead to members of different clusters");
+      differ = differ || InDifferentClusters(one, other);
     }
   }
+  if (!differ || found->Has(Condition::kDifferentClusters)) return;
+  found->Add(Condition::kDifferentClusters,
+             "The endpoints lead to members of different clusters");
+}
+
+// Each node counts all registered hosts, even if it lists only some.
+uint64_t UnlistedHosts(const ClusterView& view) {
+  uint64_t all = view.hosts.size();
+  for (const NodeView& node : view.nodes) {
+    const uint64_t omitted = node.report.hosts_omitted();
+    if (omitted > 0) all = std::max(all, omitted + node.report.hosts().size());
+  }
+  return all - view.hosts.size();
 }
 
 void AddNodes(const ClusterView& view, TopSummary* summary) {
@@ -135,11 +147,15 @@ void AddRankings(const ClusterView& view, TopSummary* summary) {
   }
   TopTable failures = FailuresTable(view);
   TopTable locks = LockQueuesOf(view);
+  hosts.rows_omitted = UnlistedHosts(view);
+  for (TopTable* table : {&keys, &clients, &registries, &locks}) {
+    table->capped = table->rows.size() >= kRowsMax;
+  }
   for (TopTable* table :
        {&hosts, &keys, &clients, &registries, &locks, &failures}) {
     if (!view.detailed) table->rows.clear();
     const size_t shown = std::min(table->rows.size(), kRowsMax);
-    table->rows_omitted = table->rows.size() - shown;
+    table->rows_omitted += table->rows.size() - shown;
     table->rows.resize(shown);
     summary->tables.push_back(std::move(*table));
   }
@@ -148,14 +164,15 @@ void AddRankings(const ClusterView& view, TopSummary* summary) {
 }  // namespace
 
 TopSummary SummarizeTop(const std::vector<MemberReport>& members,
-                        const std::vector<StatusReply>& heard) {
+                        const std::vector<StatusReply>& heard,
+                        bool other_founding) {
   const ClusterView view(members);
   TopSummary summary;
   if (view.leader.valid()) summary.leader = ToString(view.leader);
   summary.detailed = view.detailed;
   Findings found;
   CheckNodes(view, &found);
-  CheckStrangers(heard, &found);
+  CheckStrangers(heard, other_founding, &found);
   CheckReach(view, &found);
   CheckHosts(view, &found);
   CheckSymptoms(view, &found);

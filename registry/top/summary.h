@@ -26,6 +26,7 @@ struct TopTable {
   std::vector<std::string_view> columns;
   std::vector<std::vector<TopCell>> rows = {};  // The worst first.
   uint64_t rows_omitted = 0;
+  bool capped = false;  // A node may know further rows, but not how many.
 };
 
 // All text is valid UTF-8 without control characters.
@@ -41,8 +42,11 @@ struct TopSummary {
 };
 
 // `heard` may list every status of the survey, including those of strangers.
+// `other_founding` means that their founding IDs differ, which they do not
+// show.
 TopSummary SummarizeTop(const std::vector<MemberReport>& members,
-                        const std::vector<StatusReply>& heard = {});
+                        const std::vector<StatusReply>& heard = {},
+                        bool other_founding = false);
 void WriteTop(const TopSummary& summary, JsonWriter* json);
 
 }  // namespace raregistry::registry

@@ -269,6 +269,9 @@ TEST_F(TopSummaryTest, AllWarningsAppearButRowsAreBounded) {
   EXPECT_EQ(summary.warnings.back().kind(), "host_full");
   EXPECT_EQ(summary.tables[2].rows_omitted, 81U);
   EXPECT_EQ(summary.tables[2].rows.size(), 20U);
+  leader.set_hosts_omitted(499);
+  reports[1].set_hosts_omitted(500);
+  EXPECT_EQ(Summary().tables[1].rows_omitted, 499U);
 }
 
 TEST_F(TopSummaryTest, StrangeReportsStayTextAndNumbers) {

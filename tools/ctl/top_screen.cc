@@ -225,7 +225,7 @@ class ScreenLayout {
     const std::vector<std::string> lines = TableLines(table);
     const std::string noun =
         absl::StrReplaceAll(std::string(table.name), {{"_", " "}});
-    omitted_[noun] = table.rows_omitted;
+    tables_[noun] = &table;
     parts_.push_back({{ScreenLine()}, kGapRank, "", parts_.size() + 1});
     parts_.push_back(
         {{{lines[0], kHeaderStyle}, {lines[1]}}, RankOfRow(table, 0), noun});
@@ -296,8 +296,9 @@ class ScreenLayout {
       if (part.noun.empty()) continue;
       auto count = std::ranges::find(counts, part.noun, &Count::noun);
       if (count == counts.end()) {
-        const uint64_t omitted =
-            omitted_.contains(part.noun) ? omitted_.at(part.noun) : 0;
+        const uint64_t omitted = tables_.contains(part.noun)
+                                     ? tables_.at(part.noun)->rows_omitted
+                                     : 0;
         count = counts.insert(count, {part.noun, omitted, omitted});
       }
       count->hidden += !part.shown;
@@ -305,8 +306,10 @@ class ScreenLayout {
     }
     std::vector<std::string> items;
     for (const auto& [noun, hidden, all] : counts) {
-      if (hidden > 0)
-        items.push_back(absl::StrCat(hidden, " of ", all, " ", noun));
+      if (hidden == 0) continue;
+      const bool capped = tables_.contains(noun) && tables_.at(noun)->capped;
+      items.push_back(
+          absl::StrCat(hidden, " of ", all, capped ? "+ " : " ", noun));
     }
     for (const std::string& header : dropped_) items.push_back(header);
     if (items.empty()) return {};
@@ -324,9 +327,9 @@ class ScreenLayout {
 
   const TopWindow& window_;
   const size_t width_;
-  std::vector<ScreenPart> parts_;            // from top to bottom
-  std::map<std::string, uint64_t> omitted_;  // rows that the summary lacks
-  std::vector<std::string> dropped_;         // headers of columns
+  std::vector<ScreenPart> parts_;  // from top to bottom
+  std::map<std::string, const registry::TopTable*> tables_;  // by noun
+  std::vector<std::string> dropped_;  // headers of columns
 };
 
 }  // namespace

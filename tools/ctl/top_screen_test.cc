@@ -51,11 +51,12 @@ TEST(TopScreenTest, FillsTheWindowAndCountsTheRest) {
   ScreenLines lines = TopScreen(summary, {.width = 200, .height = 49});
   EXPECT_EQ(CountStarting(lines, key), 20);
   EXPECT_EQ(lines.back(), "Not shown: 5 of 25 lock queues.");
+  summary.tables[1].capped = true;
   lines = TopScreen(summary, {.width = 80, .height = 23});
   EXPECT_EQ(lines.size(), 23U);
   EXPECT_EQ(CountStarting(lines, "host"), 3);
   EXPECT_EQ(CountStarting(lines, "kk"), 14);
-  EXPECT_EQ(lines.back(), "Not shown: 11 of 25 lock queues.");
+  EXPECT_EQ(lines.back(), "Not shown: 11 of 25+ lock queues.");
 }
 
 TEST(TopScreenTest, EachKindGetsALineBeforeRepetitionsAndRemedies) {

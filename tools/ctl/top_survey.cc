@@ -54,11 +54,12 @@ class TopSurvey::Round {
       registry::MemberReport& report =
           reports.emplace_back(std::move(reports_[member.node]));
       report.member = member;
-      report.denied =
-          !report.status &&
-          (report.denied || denied_.contains(member.client_address));
+      // Behind a tunnel, one node's denial is all that the viewer learns.
+      const bool denied = denied_.contains(member.client_address) ||
+                          (relay_.empty() && !denied_.empty());
+      report.denied = !report.status && (report.denied || denied);
     }
-    return registry::SummarizeTop(reports, heard_);
+    return registry::SummarizeTop(reports, heard_, successor_.has_value());
   }
 
  private:
@@ -130,8 +131,9 @@ class TopSurvey::Round {
       return;
     }
     if (given) survey_.ids_.Adopt(IdsOf(response));
-    if (status->members.empty())
+    if (status->members.empty()) {
       return Keep(*status, registry::RelayOutcome::kNone);
+    }
     // A follower may lack a link to another follower without any harm.
     if (relay_.empty() || status->role == raft::Role::kLeader) {
       relay_ = response.endpoint;
@@ -209,6 +211,7 @@ class TopSurvey::Round {
   std::string relay_;           // the endpoint of a member that has responded
   raft::Time relay_at_ = raft::Time::Never();
   std::set<raft::NodeId> relayed_;
+  // Another cluster with the same token, at a given endpoint.
   std::optional<
       std::pair<registry::ClusterIds, std::vector<registry::MemberStatus>>>
       successor_;

@@ -10,7 +10,7 @@ import { nameView } from "./name.js";
 import { namesView, registriesView } from "./names.js";
 import { recordsView } from "./records.js";
 import { sessionsView } from "./sessions.js";
-import { countWarnings, drawBusiest, drawFindings, worstTone } from "./top.js";
+import { countWarnings, drawBusiest, drawFindings, drawWarnings, worstTone } from "./top.js";
 
 const TYPING_PAUSE_MS = 200;
 const FRESHNESS_CHECK_MS = 500;
@@ -86,7 +86,7 @@ function drawFreshness() {
 function drawTop() {
   const { value, denied } = topPoll;
   const overview = view === registriesView && !denied;
-  update(byId("warnings"), value && drawFindings(value.warnings));
+  update(byId("warnings"), value && drawWarnings(value));
   update(byId("notices"), value && drawFindings(value.notices));
   update(byId("charts"), overview && drawCharts());
   update(byId("busiest"), overview && value && drawBusiest(value));

@@ -55,6 +55,11 @@ export function drawFindings(findings = []) {
   return [...kinds.values()].sort(([a], [b]) => rank(a) - rank(b)).map(drawKind);
 }
 
+export const drawWarnings = ({ warnings, warnings_omitted: omitted }) => [
+  drawFindings(warnings),
+  omitted > 0 && note(`Further warnings: ${number(omitted)}.`),
+];
+
 const nodeRow = (node) => [
   node.node,
   node.state === "ok" ? number(node.requests_per_second) : node.state,
@@ -107,6 +112,7 @@ export function drawBusiest(top) {
     heading(title),
     element("div", { id: `busiest-${list}` },
       table(columns, top[list].slice(0, rowsMax).map(toRow), "None reported.")),
+    top[list].length > rowsMax && note(`Only the first ${rowsMax} are shown; /v1/top lists more.`),
   ];
   const ifAny = (list, ...rest) => top[list]?.length > 0 && section(list, ...rest);
   return [

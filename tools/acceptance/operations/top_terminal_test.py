@@ -154,6 +154,8 @@ class TunnelTest(unittest.TestCase):
         self.assertNotIn("payroll", str(summary))
         until(lambda: "payroll" in str(top(admin)))
         self.assertIn("permission", cluster.ctl("top", code=1))
+        both = f"{cluster.endpoints},{stranger.endpoints}"
+        self.assertIn("different_clusters", str(top(admin, f"--endpoints={both}")))
         cluster.end("3")
         until(lambda: top(admin, "--timeout=1s")["nodes"][2]["state"] == "unreachable")
 
