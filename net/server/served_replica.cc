@@ -9,16 +9,17 @@ namespace raregistry::net {
 namespace {
 
 void DescribeCertificates(const ServerGates& gates, top::Upkeep* out) {
+  const int64_t now = std::chrono::system_clock::now().time_since_epoch() /
+                      std::chrono::seconds(1);
   int64_t first_end = INT64_MAX;
   for (const auto& [listener, tls] : gates.figures()) {
     if (!tls.current) out->set_files_rejected(true);
+    if (now < tls.renew_by) continue;
     for (const int64_t end : {tls.own_ends, tls.trusted_ends}) {
       if (end != 0) first_end = std::min(first_end, end);
     }
   }
   if (first_end == INT64_MAX) return;
-  const int64_t now = std::chrono::system_clock::now().time_since_epoch() /
-                      std::chrono::seconds(1);
   out->set_certificate_seconds_left(first_end == now ? -1 : first_end - now);
 }
 

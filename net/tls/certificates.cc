@@ -140,6 +140,19 @@ int64_t FirstEnd(const std::vector<Owned<X509>>& certificates) {
   return first;
 }
 
+// A certificate that lives for days is normally renewed by a program, and is
+// always within 14 days of its end.
+void NoteRenewals(const std::vector<Owned<X509>>& certificates,
+                  Certificates* out) {
+  constexpr int64_t kNoticeSeconds = int64_t{14} * 86'400;
+  for (const Owned<X509>& one : certificates) {
+    const int64_t end = EndOf(one.get());
+    const int64_t notice =
+        std::min(kNoticeSeconds, (end - BeginOf(one.get())) / 5);
+    out->renew_by = std::min(out->renew_by, end - notice);
+  }
+}
+
 absl::Status LoadOwnCertificate(Certificates* out) {
   const CertificateFiles& files = out->files;
   SSL_CTX* context = out->context.get();
@@ -178,6 +191,7 @@ absl::Status LoadOwnCertificate(Certificates* out) {
   }
   out->own = true;
   out->own_ends = FirstEnd(chain);
+  NoteRenewals(chain, out);
   return absl::OkStatus();
 }
 
@@ -200,6 +214,7 @@ absl::Status SayWhomWeTrust(Certificates* out) {
     }
     out->trusts = true;
     out->trusted_ends = FirstEnd(authorities);
+    NoteRenewals(authorities, out);
   }
   if (files.has_list_file) {
     const std::vector<Owned<X509_CRL>> lists =

@@ -44,6 +44,8 @@ struct Certificates {
   int64_t own_ends = 0;
   int64_t trusted_ends = 0;
   int64_t revoked_ends = 0;  // when the next revocation list is due
+  // When the renewal of a certificate in tls.crt or ca.crt becomes overdue.
+  int64_t renew_by = INT64_MAX;
   Revocations revocations;
 };
 

@@ -506,6 +506,7 @@ TlsFigures TlsGate::Impl::figures() const {
   const std::shared_ptr<const Certificates> certificates = this->certificates();
   if (certificates == nullptr) return figures;
   figures.own_ends = certificates->own_ends;
+  figures.renew_by = certificates->renew_by;
   figures.trusted_ends = certificates->trusted_ends;
   figures.revoked_ends = certificates->revoked_ends;
   return figures;

@@ -69,7 +69,8 @@ struct TlsFigures {
   int64_t own_ends = 0;
   int64_t trusted_ends = 0;
   int64_t revoked_ends = 0;
-  bool current = true;  // the files on the disk are those in use
+  bool current = true;           // the files on the disk are those in use
+  int64_t renew_by = INT64_MAX;  // see Certificates
 };
 
 class TlsGate : public Gate {

@@ -449,6 +449,17 @@ TEST_F(TlsTest, NewFilesAreUsedAndHalfOnesAreNot) {
   ExpectTalk();
 }
 
+TEST_F(TlsTest, AShortLivedCertificateIsDueOnlyNearItsEnd) {
+  const auto notice = [this](const char* name, int64_t lifetime) {
+    const auto issued = authority_.Issue({"127.0.0.1"}, 0, lifetime);
+    const TlsFigures figures =
+        Gate(With(name, issued, authority_.certificate()))->figures();
+    return figures.own_ends - figures.renew_by;
+  };
+  EXPECT_EQ(notice("day", 86'400), 86'400 / 5);
+  EXPECT_EQ(notice("season", int64_t{90} * 86'400), 14 * 86'400);
+}
+
 TEST_F(TlsTest, OpenConnectionsEndWithTheTrust) {
   const IssuedForTests issued = authority_.Issue({"127.0.0.1"});
   const IssuedForTests asks = authority_.Issue({"10.0.0.9"});

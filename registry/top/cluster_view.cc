@@ -11,6 +11,24 @@
 #include "registry/top/legacy_fields.h"
 
 namespace raregistry::registry {
+namespace {
+
+// A candidate that is cut off has the highest term, but the others go on.
+raft::NodeId LeaderOfAMajority(const std::vector<MemberReport>& members) {
+  std::map<raft::NodeId, size_t> followers;
+  size_t voters = 0;
+  for (const MemberReport& one : members) {
+    if (one.member.after != raft::Standing::kVoter) continue;
+    ++voters;
+    if (one.status) ++followers[one.status->leader];
+  }
+  for (const auto& [leader, count] : followers) {
+    if (2 * count > voters) return leader;
+  }
+  return raft::kNobody;
+}
+
+}  // namespace
 
 uint64_t Rate(float rate) {
   return rate > 0 ? static_cast<uint64_t>(std::clamp(rate, 1.0F, 1e9F)) : 0;
@@ -50,7 +68,7 @@ ClusterView::ClusterView(const std::vector<MemberReport>& members) {
     requests.Add(node.report);
     detailed = detailed && !node.report.redacted();
   }
-  leader = latest.second;
+  leader = latest.second.valid() ? latest.second : LeaderOfAMajority(members);
   for (const NodeView& from : nodes) {
     if (from.member->member.node != leader) continue;
     if (from.member->status) leading = &from;

@@ -20,11 +20,13 @@ constexpr std::string_view kNeedsNoAction = "A notice needs no action.";
 constexpr ConditionSpec kRows[] = {
     {kStatesDiffer, "states_differ", kCritical, 15, "RaregistryStatesDiffer",
      "",
-     "Copy every member's data directory, and follow When states differ in the "
+     "Copy every member's data directory, and follow the recovery steps in the "
      "manual."},
     {kDifferentClusters, "different_clusters", kCritical, 15, "",
      "Each scrape job covers one cluster, whatever a client lists.",
      "List only the nodes of one cluster in the endpoints of every client."},
+    {kNoStatus, "no_status", kWarning, 15, "", "It concerns only the viewer.",
+     "Use a valid account, and ask a member of the cluster."},
     {kUnreachable, "unreachable", kWarning, 15,
      "RaregistryMemberDown RaregistryMemberStuck RaregistryMemberCutOff "
      "RaregistryOneFailureFromStop",

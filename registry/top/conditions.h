@@ -18,6 +18,7 @@ enum class Severity : uint8_t { kNotice, kWarning, kCritical };
 enum class Condition : uint8_t {
   kStatesDiffer,
   kDifferentClusters,
+  kNoStatus,
   kUnreachable,
   kNoLeader,
   kSlowDisk,

@@ -20,9 +20,8 @@ constexpr uint64_t kOutlierFactor = 4;
 constexpr uint64_t kOutlierLinkMicros = 40'000;
 constexpr uint64_t kSlowSyncMicros = 100'000;
 constexpr uint64_t kStalledSyncMicros = 2'000'000;
-// These two are the limits of the alert rules.
+// The limit of the alert rule.
 constexpr uint64_t kMessageWaitMicros = 300'000'000;
-constexpr int64_t kCertificateSecondsMin = int64_t{14} * 86'400;
 
 // Names what takes the most memory, or returns "" if that is unknown.
 std::string LargestConsumer(const top::NodeReport& report) {
@@ -74,8 +73,8 @@ class NodeChecks {
       CheckFiles(node);
     }
     CheckMessages();
-    AddWhatStatusSays();
     CheckDispute();
+    AddWhatStatusSays();
   }
 
  private:
@@ -97,7 +96,18 @@ class NodeChecks {
   }
 
   void CheckLeader() {
-    if (view_.leader.valid() || view_.responded == 0) return;
+    if (view_.leader.valid()) return;
+    if (view_.nodes.empty()) {
+      return found_.Add(kNoStatus, "This node has not joined a cluster yet");
+    }
+    if (view_.responded == 0) {
+      if (std::ranges::any_of(view_.nodes, HasResponded)) {
+        return found_.Add(kNoStatus,
+                          "The members refuse to give their status, so the "
+                          "cluster's health is unknown");
+      }
+      return found_.Add(kNoLeader, "No member responds");
+    }
     if (HoldsForAMajority(HasLeaderOrJustHad)) {
       return found_.Add(kElection, "The voters are electing a leader");
     }
@@ -197,10 +207,12 @@ class NodeChecks {
   void CheckFiles(const NodeView& node) {
     const top::Upkeep& upkeep = node.report.upkeep();
     const int64_t left = upkeep.certificate_seconds_left();
-    if (left != 0 && left < kCertificateSecondsMin) {
-      found_.Add(kCertificateExpiry, "A certificate of ", node.name,
-                 left < 0 ? " has expired"
-                          : " expires in " + TopTimeText(left * 1'000'000));
+    if (left != 0) {
+      found_.Add(
+          kCertificateExpiry, "A certificate of ", node.name,
+          left < 0 ? " has expired"
+                   : " expires in " +
+                         TopTimeText(static_cast<uint64_t>(left) * 1'000'000));
     }
     if (upkeep.files_rejected()) {
       found_.Add(kFilesRejected, node.name,

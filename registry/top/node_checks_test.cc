@@ -96,6 +96,22 @@ TEST_F(NodeChecksTest, ALostMajorityIsNoElection) {
   EXPECT_EQ(Notices(), "");
 }
 
+TEST_F(NodeChecksTest, ACandidateThatIsCutOffIsNoElection) {
+  StatusOf(2).term = raft::Term(9);
+  StatusOf(2).leader = raft::kNobody;
+  Upkeep(2).set_leaderless_micros(60'000'000);
+  Expect("unreachable: n3 has no contact with the leader n1.");
+}
+
+TEST_F(NodeChecksTest, WithoutAnyStatusTheClusterIsNotHealthy) {
+  for (MemberReport& one : members) one.status.reset();
+  EXPECT_TRUE(Warnings().ends_with("no_leader: No member responds."));
+  for (MemberReport& one : members) one.denied = true;
+  EXPECT_TRUE(Warnings().starts_with("no_status: The members refuse"));
+  members.clear();
+  EXPECT_TRUE(Warnings().starts_with("no_status: This node has not joined"));
+}
+
 TEST_F(NodeChecksTest, TopKnowsWhatStatusKnows) {
   AddCounter(&StatusOf(0), counters::kClockSkewMs, 3'599'960);
   AddCounter(&StatusOf(0), counters::kMessagesCautious, 1);
@@ -161,8 +177,6 @@ TEST_F(NodeChecksTest, MessagesThatNeedAnOperator) {
 }
 
 TEST_F(NodeChecksTest, CertificatesAndRejectedFiles) {
-  Upkeep(0).set_certificate_seconds_left(int64_t{14} * 86'400);
-  Expect("");
   Upkeep(0).set_certificate_seconds_left(int64_t{3} * 86'400);
   Upkeep(1).set_certificate_seconds_left(-1);
   Upkeep(2).set_files_rejected(true);

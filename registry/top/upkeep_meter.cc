@@ -13,9 +13,9 @@ constexpr raft::Duration kAbsenceSampleInterval = raft::Millis(500);
 constexpr raft::Duration kAbsenceMemory = raft::Millis(10'000);
 // A member that returns for a shorter time continues its absence.
 constexpr raft::Duration kLastingReturn = raft::Millis(3'000);
-constexpr raft::Duration kNotableMessageWait = raft::Millis(60'000);
+constexpr raft::Duration kNotableMessageWait = raft::Millis(300'000);
 constexpr int kTroubledTypesMax = 20;
-constexpr int kRetriesExaminedPerEnd = 32;
+constexpr int kActorsExaminedPerEnd = 32;
 // With the pauses between retries, these failures take 7 s and 31 s. Among many
 // occasional errors, some message reaches the lower number by chance.
 constexpr uint32_t kSuspiciousFailures = 4;
@@ -45,7 +45,7 @@ const ActorMessage* FindStuckMessage(const MessageStore& store, Revision type) {
     const MessageStore::Actors& actors = store.ActorsIn(type, line);
     auto front = actors.begin();
     auto back = actors.end();
-    for (int i = 0; i < kRetriesExaminedPerEnd && front != back; ++i) {
+    for (int i = 0; i < kActorsExaminedPerEnd && front != back; ++i) {
       examine((front++)->second.first);
       if (front != back) examine((--back)->second.first);
     }
@@ -56,12 +56,41 @@ const ActorMessage* FindStuckMessage(const MessageStore& store, Revision type) {
   return stuck ? worst : nullptr;
 }
 
+// Unlike in MessageTotals, a job that runs and delays no other does not count.
+raft::Duration LongestMessageWait(const MessageStore& store, Revision type,
+                                  ClusterTime now) {
+  raft::Duration longest = {};
+  for (uint8_t line = 0; line < MessageStore::kLines; ++line) {
+    int examined = 0;
+    for (const auto& [position, actor] :
+         store.ActorsIn(type, static_cast<MessageStore::Line>(line))) {
+      if (++examined > kActorsExaminedPerEnd) break;
+      const ActorMessage* waiting = actor.first;
+      if (line == MessageStore::kTaken &&
+          store.BytesInQueueOf(type, *actor.key, *waiting) <=
+              MessageStore::BytesOf(*actor.key, *waiting)) {
+        waiting = store.First(type, *actor.key, MessageStore::kImmediate);
+        if (waiting == nullptr)
+          waiting = store.First(type, *actor.key, MessageStore::kTimed);
+      }
+      if (waiting != nullptr) {
+        longest = std::max(longest, now - waiting->waits_since());
+      }
+    }
+  }
+  return longest;
+}
+
 void AddMessageTrouble(const Node& node, top::Upkeep* out) {
   const MessageStore& store = node.state().messages();
   for (Revision type = store.TypeAfter(Revision());
        type != Revision() && out->messages_size() < kTroubledTypesMax;
        type = store.TypeAfter(type)) {
-    const MessageTotals totals = store.TotalsOf(type, node.cluster_time());
+    MessageTotals totals = store.TotalsOf(type, node.cluster_time());
+    if (totals.longest_wait >= kNotableMessageWait) {
+      totals.longest_wait =
+          LongestMessageWait(store, type, node.cluster_time());
+    }
     const ActorMessage* stuck =
         totals.failing > 0 ? FindStuckMessage(store, type) : nullptr;
     if (stuck == nullptr && totals.parked == 0 &&
