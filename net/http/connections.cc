@@ -183,7 +183,7 @@ void HttpConnections::ReadRequests(ConnectionId id) {
       case RequestReader::Result::kNeedMore:
         return AwaitRestOfRequest(connection, was_in_body);
       case RequestReader::Result::kRefused:
-        Count(*connection, registry::RequestClass::kWrite, reader.refusal());
+        meter_->OnUnread(connection->who.host, reader.refusal());
         return RefuseAndClose(connection, reader.refusal());
       case RequestReader::Result::kRequest:
         Serve(connection, received);
@@ -220,7 +220,7 @@ void HttpConnections::Serve(Connection* connection,
   const bool input_ended = connection->input_ended;
   connection->state = State::kServing;
   connection->request = request;
-  connection->counted_as = HttpMeter::ClassOf(received.request);
+  connection->metered.counted_as.reset();
   connection->keep_alive = received.request.keep_alive;
   connection->head = received.request.method == "HEAD";
   connection->http_1_0 = received.http_1_0;
@@ -260,7 +260,7 @@ void HttpConnections::Respond(RequestId id, const HttpResponse& response) {
           connection, RefusalFor(*connection, registry::kClientHoldsTooMuch));
     }
   }
-  Count(*connection, connection->counted_as, response);
+  meter_->OnResponse(connection->metered, response);
   Send(connection, EncodeResponse(response, Sender(), connection->keep_alive,
                                   connection->head));
   if (!connection->keep_alive) return CloseGracefully(connection);

@@ -73,9 +73,11 @@ class HttpConnections {
   void OnTurnEnd();
   raft::Time NextDeadline() const;
 
-  // Names the request's account to the meter.
-  void SetAccount(RequestId id, std::string_view account) {
-    if (Connection* connection = Find(id)) connection->account = account;
+  // Tells how to count the response.
+  void SetMetered(RequestId id, HttpMeter::Request request) {
+    if (Connection* connection = Find(id)) {
+      connection->metered = std::move(request);
+    }
   }
 
   // These write the response. They ignore a request that is finished or lost.
@@ -148,9 +150,7 @@ class HttpConnections {
     bool input_ended = false;
     // These describe the current request.
     RequestId request;
-    std::string account;
-    // nullopt: the response is not to be counted.
-    std::optional<registry::RequestClass> counted_as;
+    HttpMeter::Request metered;
     bool keep_alive = true;
     bool head = false;
     bool http_1_0 = false;
@@ -190,17 +190,9 @@ class HttpConnections {
   void Shed(registry::ConnectionId newcomer);
   registry::HttpResponse RefusalFor(const Connection& connection,
                                     std::string_view why) const;
-  void Count(const Connection& connection,
-             std::optional<registry::RequestClass> request,
-             const registry::HttpResponse& response) {
-    if (!request.has_value()) return;
-    meter_->OnResponse({connection.who.host, connection.account}, *request,
-                       response);
-  }
   void CountRefusal(Connection* connection, std::string_view why) {
     ++refusals_;
-    meter_->OnMemoryRefusal({connection->who.host, connection->account}, why);
-    connection->counted_as.reset();
+    meter_->OnMemoryRefusal(connection->who.host, &connection->metered, why);
   }
   // May destroy `connection`.
   void Revoke(Connection* connection, std::string_view why);

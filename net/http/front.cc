@@ -293,8 +293,9 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     }
     std::string_view account;
     const SecretStatus secret = admission_.StatusOf(request.secret, &account);
-    meter_.OnRequest(who.host, account, connections_.full());
-    connections_.SetAccount(id, account);
+    connections_.SetMetered(
+        id, meter_.OnRequest(who.host, account, request.method, *target,
+                             connections_.full()));
     if (connections_.full()) {
       ++turned_away_;
       return connections_.RespondAndClose(

@@ -303,21 +303,25 @@ TEST(HttpMeterTest, ReportsOnlyFailuresThatLast) {
   const auto respond = [&](const char* from, const char* method,
                            const char* target,
                            const registry::HttpResponse& response) {
-    if (const auto request = HttpMeter::ClassOf({method, target})) {
-      meter.OnResponse({from, ""}, *request, response);
-    }
+    meter.OnResponse(meter.OnRequest(from, "", method,
+                                     *registry::ParseTarget(target), false),
+                     response);
   };
   const auto missing = registry::ErrorResponse(Error::kNotFound, "registry");
   for (int64_t second = 1; second <= 10; ++second) {
     meter.OnTime(raft::Time(second * 1'000'000));
+    for (int i = 0; i < 9; ++i) respond("writer", "PUT", "/v1/names/s/k", {});
     respond("writer", "PUT", "/v1/names/r/k", missing);
-    respond("reader", "GET", "/v1/names/r/k", missing);
+    respond("reader", "GET", "/v1/names?registry=r&key=waiter", missing);
     respond("guest", "POST", "/v1/calls/t/k",
             registry::ErrorResponse(Error::kPermissionDenied, "needs call"));
-    meter.OnMemoryRefusal({"greedy", ""}, registry::kClientHoldsTooMuch);
+    HttpMeter::Request greedy;
+    meter.OnMemoryRefusal("greedy", &greedy, registry::kClientHoldsTooMuch);
     respond("fine", "GET", "/v1/names/r/k?wait=1s", missing);
-    respond("fine", "GET", "/favicon.ico", registry::Refusal(404, "no page"));
-    respond("fine", "POST", "/v1/calls/t/k", registry::HandlerRefusal("no"));
+    respond("fine", "GET", "/v1/typo", registry::Refusal(404, "no page"));
+    meter.OnUnread("fine", registry::Refusal(400, "no Host"));
+    respond("fine", "POST", "/v1/calls?registry=t&key=k",
+            registry::HandlerRefusal("no"));
     respond("fine", "POST", "/v1/names/r/k",
             registry::ErrorResponse(Error::kConflict, "modified"));
     respond("fine", "PUT", "/v1/names/r/k", registry::Refusal(400, "typo"));

@@ -4,57 +4,99 @@
 #include <utility>
 
 namespace raregistry::net {
+namespace {
 
-std::optional<registry::RequestClass> HttpMeter::ClassOf(
-    const registry::HttpRequest& request) {
+// The registry and the key are either in the path or in the query.
+registry::RequestClass ClassOfApiRequest(std::string_view method,
+                                         const registry::HttpTarget& target) {
   using registry::RequestClass;
-  const std::string_view target = request.target;
-  if (!target.starts_with("/v1/")) return std::nullopt;
-  if (target.starts_with("/v1/calls/")) return RequestClass::kCall;
-  if (request.method != "GET" && request.method != "HEAD") {
-    return RequestClass::kWrite;
-  }
+  if (target.path[1] == "calls") return RequestClass::kCall;
+  if (method != "GET" && method != "HEAD") return RequestClass::kWrite;
   // Only a lookup of one name needs its registry now. Watches begin with a
-  // list, and the status page tries lists that may not exist.
-  constexpr std::string_view kNames = "/v1/names/";
-  const size_t query = target.find('?');
-  const bool looks_up = target.starts_with(kNames) &&
-                        target.find('/', kNames.size()) < query &&
-                        target.find("wait", query) == std::string_view::npos;
+  // list.
+  const bool looks_up =
+      target.path[1] == "names" &&
+      (target.path.size() > 3 || target.parameters.contains("key")) &&
+      !target.parameters.contains("wait");
   return looks_up ? RequestClass::kRead : RequestClass::kWait;
 }
 
-void HttpMeter::OnRequest(std::string_view address, std::string_view account,
-                          bool turned_away) {
+std::string RouteAndRegistry(const registry::HttpTarget& target) {
+  std::string scope = target.path[1] + "/";
+  if (target.path[1] == "sessions") return scope;
+  if (const auto name = target.parameters.find("registry");
+      name != target.parameters.end()) {
+    scope += name->second;
+  } else if (target.path.size() > 2) {
+    scope += target.path[2];
+  }
+  return registry::Ranking::Shortened(scope);
+}
+
+}  // namespace
+
+HttpMeter::Request HttpMeter::OnRequest(const std::string& address,
+                                        std::string_view account,
+                                        std::string_view method,
+                                        const registry::HttpTarget& target,
+                                        bool turned_away) {
+  Request request{{address, std::string(account)}};
+  if (target.path.size() > 1 && target.path[0] == "v1") {
+    request.counted_as = ClassOfApiRequest(method, target);
+    request.sender.scope = RouteAndRegistry(target);
+  }
   const std::lock_guard lock(mutex_);
   ++load_.requests;
   load_.refused += turned_away ? 1 : 0;
   load_.clients.Add(address, 1, account);
+  return request;
 }
 
-void HttpMeter::OnResponse(const Sender& sender, registry::RequestClass request,
+void HttpMeter::OnResponse(const Request& request,
                            const registry::HttpResponse& response) {
-  if (response.error != registry::Error::kOk) {
-    const registry::Error error =
-        response.status == 413 ? registry::Error::kTooLarge : response.error;
+  using registry::Error;
+  using top::FailingRequests;
+  if (!request.counted_as.has_value()) return;
+  const bool no_route =
+      response.status == 404 && response.error == Error::kInvalid;
+  if (response.error != Error::kOk && !no_route) {
+    const Error error =
+        response.status == 413 ? Error::kTooLarge : response.error;
     const registry::FailureCause cause =
         response.cause == kNoRoomForConnections
-            ? top::FailingRequests::CONNECTIONS
-            : registry::CauseOfFailure(error, response.cause, request);
-    if (cause != top::FailingRequests::NONE) {
+            ? FailingRequests::CONNECTIONS
+            : registry::CauseOfFailure(error, response.cause,
+                                       *request.counted_as);
+    if (cause != FailingRequests::NONE) {
       ++failed_;
+      Sender sender = request.sender;
+      // No successes hide a denial or a refusal.
+      if (cause != FailingRequests::WRITES && cause != FailingRequests::READS) {
+        sender.scope.clear();
+      }
       failures_.OnFailure(cause, sender, error, response.cause);
     }
   }
-  if (failures_.idle() || request == registry::RequestClass::kCall) return;
-  const uint64_t writes = request == registry::RequestClass::kWrite ? 1 : 0;
-  failures_.OnRequests(sender, writes, 1 - writes);
+  if (failures_.idle()) return;
+  const uint64_t writes =
+      request.counted_as == registry::RequestClass::kWrite ? 1 : 0;
+  failures_.OnRequests(request.sender, writes, 1 - writes);
 }
 
-void HttpMeter::OnMemoryRefusal(const Sender& sender, std::string_view why) {
+// Other such requests come from misconfigured probes.
+void HttpMeter::OnUnread(const std::string& address,
+                         const registry::HttpResponse& response) {
+  if (response.status != 413) return;
+  OnResponse({{address, ""}, registry::RequestClass::kWrite}, response);
+}
+
+void HttpMeter::OnMemoryRefusal(const std::string& address, Request* request,
+                                std::string_view why) {
   ++failed_;
   ++memory_refusals_;
-  failures_.OnFailure(top::FailingRequests::HTTP_MEMORY, sender,
+  request->counted_as.reset();
+  failures_.OnFailure(top::FailingRequests::HTTP_MEMORY,
+                      {address, request->sender.account},
                       registry::Error::kUnavailable, why);
 }
 

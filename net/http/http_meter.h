@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "raft/base/types.h"
@@ -24,17 +25,25 @@ class HttpMeter {
   static constexpr std::string_view kNoRoomForConnections =
       "this member has no room for more connections";
 
-  // nullopt: the request is not for the API, so its result does not matter.
-  static std::optional<registry::RequestClass> ClassOf(
-      const registry::HttpRequest& request);
+  struct Request {
+    Sender sender;
+    // nullopt: the response is not counted, as outside the API.
+    std::optional<registry::RequestClass> counted_as = std::nullopt;
+  };
 
   void OnTime(raft::Time now) { failures_.Advance(now); }
   // `turned_away`: the request is refused for lack of connections.
-  void OnRequest(std::string_view address, std::string_view account,
-                 bool turned_away);
-  void OnResponse(const Sender& sender, registry::RequestClass request,
+  Request OnRequest(const std::string& address, std::string_view account,
+                    std::string_view method, const registry::HttpTarget& target,
+                    bool turned_away);
+  void OnResponse(const Request& request,
                   const registry::HttpResponse& response);
-  void OnMemoryRefusal(const Sender& sender, std::string_view why);
+  // The response to a request that could not be read.
+  void OnUnread(const std::string& address,
+                const registry::HttpResponse& response);
+  // The request's response is then not counted again.
+  void OnMemoryRefusal(const std::string& address, Request* request,
+                       std::string_view why);
   // Call this every second, with the number of connections that the transport
   // has refused since its start.
   void Publish(uint64_t refused_connections);

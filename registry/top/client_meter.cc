@@ -106,10 +106,13 @@ RequestClass ClientMeter::ClassOf(const Reply& reply,
 
 void ClientMeter::OnError(const Reply& reply, Error error,
                           std::string_view detail) {
-  // `registryctl run` learns a registry's kind by trying.
-  if (error == Error::kKindMismatch) return;
   Connection* const connection = Find(reply.connection);
   if (connection == nullptr) return;
+  // `registryctl run` learns a registry's kind by trying.
+  if (error == Error::kKindMismatch &&
+      !std::exchange(connection->has_tried_kind, true)) {
+    return;
+  }
   const FailureCause cause =
       CauseOfFailure(error, detail, ClassOf(reply, *connection));
   if (cause == top::FailingRequests::NONE) return;

@@ -32,6 +32,7 @@ class ClientMeter {
     bool account_is_fresh = false;
     bool has_written = false;
     bool has_waited = false;
+    bool has_tried_kind = false;
     SessionId renewed;  // the last session that ProgramMeter has noted
   };
 

@@ -115,12 +115,12 @@ constexpr ConditionSpec kRows[] = {
      "A limit for the latency or the refusals depends on the application.",
      "Reduce the load, or raise the node's CPU limit, connection limit or "
      "quota."},
-    {kRefusals, "refusals", kWarning, 15, "RaregistryConnectionsFull", "",
+    {kRefusals, "refusals", kWarning, 30, "RaregistryConnectionsFull", "",
      "Slow down the named client, drain its backlog, or raise the limit."},
-    {kDenied, "denied", kWarning, 15, "", kNoProgramMetrics,
+    {kDenied, "denied", kWarning, 30, "", kNoProgramMetrics,
      "Correct the client's secret, certificate or permissions, or stop the "
      "client."},
-    {kRequestsFailing, "requests_failing", kCritical, 15, "", kNoProgramMetrics,
+    {kRequestsFailing, "requests_failing", kCritical, 30, "", kNoProgramMetrics,
      "Remove the cause that the error or an earlier warning names."},
     {kUnanswered, "unanswered", kCritical, 15, "",
      "The rules cover its causes, such as slow disks and members that lag.",

@@ -11,8 +11,12 @@ namespace {
 
 using Failing = top::FailingRequests;
 
-// A streak ends after this many seconds without a failure.
+// Frequent failures have ended after this many seconds without one.
 constexpr size_t kRecentSeconds = 10;
+// The pauses of a slow client, such as a heartbeat with curl.
+constexpr size_t kSlowPauseMin = 6;
+constexpr size_t kSlowPauseMax = 20;
+constexpr size_t kStreakPauseMax = 25;
 // A client retries one refused request for 5 s, which is not sustained.
 constexpr size_t kBadSecondsMin = 5;
 constexpr size_t kBadSpanSecondsMin = 8;
@@ -26,6 +30,12 @@ constexpr size_t kFailureDetailBytesMax = 256;
 bool IsJudgedBySender(FailureCause cause) {
   return cause == Failing::WRITES || cause == Failing::READS ||
          cause == Failing::DENIED;
+}
+
+// Clients retry these refusals, so rare ones harm nobody.
+bool PassesQuickly(FailureCause cause) {
+  return cause == Failing::OVERLOAD || cause == Failing::REQUEST_QUOTA ||
+         cause == Failing::CONNECTIONS || cause == Failing::HTTP_MEMORY;
 }
 
 FailureCause LimitBehind(Error error, std::string_view detail) {
@@ -77,36 +87,59 @@ FailureCause CauseOfFailure(Error error, std::string_view detail,
                  ? failed
                  : Failing::NONE;
     case Error::kTooLarge:  // A reader goes on in pages.
-      return writes ? Failing::TOO_LARGE : failed;
+      return writes ? Failing::TOO_LARGE : Failing::NONE;
     default:
       return failed;
   }
 }
 
-uint64_t FailureMeter::Streak::RecentFailures() const {
-  uint64_t failed = 0;
-  for (size_t i = 1; i <= kRecentSeconds; ++i) failed += seconds[i].failed;
-  return failed;
+bool FailureMeter::Second::IsBad() const {
+  return failed > 0 && failed * kRequestsPerFailureMax >= requests;
 }
 
-// Each second is judged alone, because a failing client pauses between its
-// attempts, and would need minutes to outnumber its earlier successes.
-bool FailureMeter::Streak::IsSustained() const {
+FailureMeter::Second FailureMeter::Streak::SumOfLast(size_t count) const {
+  Second sum;
+  for (size_t i = 1; i <= count; ++i) {
+    sum.requests += seconds[i].requests;
+    sum.failed += seconds[i].failed;
+  }
+  return sum;
+}
+
+// The share covers only the span that it has to, because a failing client
+// pauses between its attempts, and could not outnumber its earlier successes.
+bool FailureMeter::Streak::FailsOften() const {
   size_t bad = 0;
   size_t newest_bad = 0;
   size_t oldest_bad = 0;
-  int recent_excess = 0;  // of bad seconds over good ones
-  for (size_t i = 1; i < seconds.size(); ++i) {
-    const auto [requests, failed] = seconds[i];
-    if (requests == 0 && failed == 0) continue;
-    const bool is_bad = failed * kRequestsPerFailureMax >= requests;
-    if (i <= kRecentSeconds) recent_excess += is_bad ? 1 : -1;
-    if (!is_bad) continue;
+  for (size_t i = 1; i < seconds.size() && i <= oldest_bad + kRecentSeconds;
+       ++i) {
+    if (!seconds[i].IsBad()) continue;
     if (bad++ == 0) newest_bad = i;
     oldest_bad = i;
   }
-  return recent_excess > 0 && bad >= kBadSecondsMin &&
-         oldest_bad - newest_bad >= kBadSpanSecondsMin;
+  return bad >= kBadSecondsMin &&
+         oldest_bad - newest_bad >= kBadSpanSecondsMin &&
+         SumOfLast(kBadSpanSecondsMin).IsBad();
+}
+
+size_t FailureMeter::Streak::AgeOfSlowFailures() const {
+  std::vector<size_t> ages;
+  for (size_t i = 1; i < seconds.size() && ages.size() < 3; ++i) {
+    if (seconds[i].IsBad()) {
+      // One attempt may span two seconds.
+      if (ages.empty() || i > ages.back() + 1) ages.push_back(i);
+    } else if (seconds[i].requests > 0) {
+      return 0;
+    }
+  }
+  if (ages.size() < 3) return 0;
+  const size_t shorter = std::min(ages[1] - ages[0], ages[2] - ages[1]);
+  const size_t longer = std::max(ages[1] - ages[0], ages[2] - ages[1]);
+  return shorter >= kSlowPauseMin && longer <= kSlowPauseMax + 1 &&
+                 ages[0] <= longer + 3
+             ? ages[2]
+             : 0;
 }
 
 void FailureMeter::OnRequests(const Sender& sender, uint64_t writes,
@@ -130,6 +163,10 @@ void FailureMeter::OnFailure(FailureCause cause, const Sender& sender,
     idle_ = false;
   }
   Streak& streak = found->second;
+  if (streak.seconds[0].failed == 0 &&
+      streak.SumOfLast(kRecentSeconds).failed == 0) {
+    streak.age = 0;
+  }
   streak.seconds[0].failed += count;
   detail = TruncatedAtCharacter(detail, kFailureDetailBytesMax);
   if (WinsVote(streak.error == error && streak.detail == detail, count,
@@ -158,8 +195,11 @@ void FailureMeter::Advance(raft::Time now) {
       streak.error_votes /= 2;
       streak.sender_votes /= 2;
     }
-    std::erase_if(streaks, [](const auto& entry) {
-      return entry.second.RecentFailures() == 0;
+    // Clients with occasional errors must not keep others out.
+    const bool full = streaks.size() == kSendersPerCauseMax;
+    std::erase_if(streaks, [full](const auto& entry) {
+      return entry.second.SumOfLast(kStreakPauseMax).failed == 0 ||
+             (full && !entry.second.SumOfLast(kRecentSeconds).IsBad());
     });
     idle_ = idle_ && streaks.empty();
   }
@@ -167,27 +207,30 @@ void FailureMeter::Advance(raft::Time now) {
 
 std::vector<top::FailingRequests> FailureMeter::Sustained() const {
   std::vector<top::FailingRequests> rows;
-  for (size_t cause = 0; cause < streaks_.size(); ++cause) {
-    std::multimap<uint64_t, const Streak*, std::greater<>> worst;
-    for (const auto& [sender, streak] : streaks_[cause]) {
-      if (!streak.IsSustained()) continue;
-      worst.emplace(streak.RecentFailures(), &streak);
+  for (size_t i = 0; i < streaks_.size(); ++i) {
+    const auto cause = static_cast<FailureCause>(i);
+    std::multimap<float, top::FailingRequests, std::greater<>> worst;
+    for (const auto& [sender, streak] : streaks_[i]) {
+      const bool often = streak.FailsOften();
+      const size_t span = often ? std::min<uint64_t>(streak.age, kRecentSeconds)
+                          : PassesQuickly(cause) ? 0
+                                                 : streak.AgeOfSlowFailures();
+      if (span == 0) continue;
+      const float rate = static_cast<float>(streak.SumOfLast(span).failed) /
+                         static_cast<float>(span);
+      auto& row = worst.emplace(rate, top::FailingRequests())->second;
+      row.set_cause(cause);
+      row.set_per_second(rate);
+      row.set_seconds(std::max<uint64_t>(streak.age, span));
+      row.set_client(streak.sender.name);
+      row.set_account(streak.sender.account);
+      if (streak.error != Error::kOk) {
+        row.set_error(std::string(ToString(streak.error)));
+      }
+      row.set_detail(streak.detail);
       if (worst.size() > kRowsPerCauseMax) worst.erase(--worst.end());
     }
-    for (const auto& [failed, streak] : worst) {
-      top::FailingRequests& row = rows.emplace_back();
-      row.set_cause(static_cast<FailureCause>(cause));
-      row.set_per_second(
-          static_cast<float>(failed) /
-          static_cast<float>(std::min<uint64_t>(streak->age, kRecentSeconds)));
-      row.set_seconds(streak->age);
-      row.set_client(streak->sender.name);
-      row.set_account(streak->sender.account);
-      if (streak->error != Error::kOk) {
-        row.set_error(std::string(ToString(streak->error)));
-      }
-      row.set_detail(streak->detail);
-    }
+    for (auto& [rate, row] : worst) rows.push_back(std::move(row));
   }
   return rows;
 }

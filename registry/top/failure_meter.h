@@ -37,6 +37,8 @@ class FailureMeter {
   struct Sender {
     std::string name;
     std::string account;
+    // Tells the HTTP clients at one address apart: their route and registry.
+    std::string scope = {};
     auto operator<=>(const Sender&) const = default;
   };
 
@@ -53,11 +55,13 @@ class FailureMeter {
   std::vector<top::FailingRequests> Sustained() const;
 
  private:
-  static constexpr size_t kSecondsKept = 30;
+  static constexpr size_t kSecondsKept = 66;
 
   struct Second {
     uint64_t requests = 0;  // 0 if their number does not matter
     uint64_t failed = 0;
+
+    bool IsBad() const;
   };
   // Failures that follow each other closely.
   struct Streak {
@@ -70,8 +74,11 @@ class FailureMeter {
     Sender sender;
     uint64_t sender_votes = 0;
 
-    uint64_t RecentFailures() const;
-    bool IsSustained() const;
+    Second SumOfLast(size_t count) const;
+    bool FailsOften() const;
+    // The age of the third last failure if all of a slow client's last three
+    // attempts have failed, and otherwise 0.
+    size_t AgeOfSlowFailures() const;
   };
 
   // By cause. A limit has one streak for all senders.

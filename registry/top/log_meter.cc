@@ -38,7 +38,9 @@ void LogMeter::OnTurnEnd(raft::Time now) {
 }
 
 void LogMeter::OnSecond(raft::Time now) {
-  read_.Update(node_.sizes().complete_at, node_.state().applied(), now);
+  const raft::Index awaited =
+      node_.load().reads > 0 ? node_.sizes().complete_at : raft::Index();
+  read_.Update(awaited, node_.state().applied(), now);
 }
 
 void LogMeter::CollectSyncs() {

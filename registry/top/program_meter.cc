@@ -23,6 +23,12 @@ bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
   if (found != renewed_.end() && found->second.regular) return true;
   const Session* open = node_.state().FindSession(request.session);
   if (open == nullptr) return false;
+  // An HTTP front end also sends keep-alives while it registers a name, or
+  // waits for one. Only a library's own keep-alives have these fields.
+  const bool of_library = request.acknowledged != Sequence() ||
+                          request.grace.has_value() ||
+                          request.removed_after != Revision();
+  if (!of_library && open->registration_count() == 0) return false;
   if (found == renewed_.end()) {
     raft::Digest nonce;
     nonce.AddText(open->nonce());
@@ -30,12 +36,9 @@ bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
         renewed_.emplace(request.session, Renewals{nonce.value(), now}).first;
     sweep_owed_ += 2;  // so that the sweep outruns any stream of new sessions
   }
-  // An HTTP front end also sends keep-alives while it registers names. Only a
-  // program's own keep-alives have an acknowledgement or a grace period.
   Renewals& renewals = found->second;
-  renewals.regular = request.acknowledged != Sequence() ||
-                     request.grace.has_value() ||
-                     (now - renewals.first).value() >= open->ttl().value() / 4;
+  renewals.regular =
+      of_library || (now - renewals.first).value() >= open->ttl().value() / 4;
   return renewals.regular;
 }
 

@@ -9,8 +9,9 @@
 
 namespace raregistry::registry {
 
-// Older events are neither reported nor counted.
-inline constexpr raft::Duration kEventMemory = raft::Millis(180'000);
+// Older events are neither reported nor counted. Kubernetes pauses for up to
+// five minutes between the starts of a crashing container.
+inline constexpr raft::Duration kEventMemory = raft::Millis(15 * 60'000L);
 
 // Appends the event, and keeps only the newest events.
 template <typename Event>

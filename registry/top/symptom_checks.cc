@@ -27,6 +27,8 @@ constexpr size_t kSeenRestartsMin = 4;
 // Events have stopped repeating after twice their gap, within these bounds.
 constexpr uint64_t kQuietMicrosMin = 15'000'000;
 constexpr uint64_t kQuietMicrosMax = 60'000'000;
+// A wait that begins this soon after a node's start is part of catching up.
+constexpr uint64_t kCatchingUpMicros = 10'000'000;
 constexpr uint64_t kUnansweredMicros = 3'000'000;
 constexpr uint64_t kUnansweredMeanMicros = 2'000'000;
 
@@ -42,7 +44,7 @@ std::string RepeatsText(std::vector<uint64_t> ages, size_t count_min) {
     return "";
   }
   return absl::StrCat(" ", ages.size(), " times in the last ",
-                      ages.back() / 1'000'000 + 1, "s");
+                      TopTimeText(ages.back() + 1'000'000));
 }
 
 // The longest list that another node has of this node's events.
@@ -235,13 +237,17 @@ std::string CommonestError(const ClusterView& view,
 }
 
 void ReportFailing(const ClusterView& view, const NodeView& node,
-                   const FailingRequests& row, Findings* found) {
+                   const FailingRequests& row, bool and_others,
+                   Findings* found) {
   const std::string client =
       view.Named(row.http() ? "the HTTP client " : "the client ", row.client(),
                  row.http() ? "an HTTP client" : "a client") +
-      view.Named(" of the account ", row.account());
-  const std::string pace = absl::StrCat(" (", Rate(row.per_second()), "/s for ",
-                                        row.seconds(), "s)");
+      view.Named(" of the account ", row.account()) +
+      (and_others ? " and of others" : "");
+  const bool is_slow = row.per_second() < 1;
+  const std::string pace =
+      absl::StrCat(" (", Rate(row.per_second() * (is_slow ? 60.0F : 1.0F)),
+                   is_slow ? "/min for " : "/s for ", row.seconds(), "s)");
   const std::string error = CommonestError(view, row);
   switch (row.cause()) {
     case FailingRequests::WRITES:
@@ -274,13 +280,15 @@ void CheckUnanswered(const NodeView& node, Findings* found) {
   } else if (report.commit().mean_micros() >= kUnansweredMeanMicros) {
     found->Add(Condition::kUnanswered, "Writes wait on ", node.name, " for ",
                TopTimeText(report.commit().mean_micros()), " on average");
-  } else if (report.unanswered_read_micros() >= kUnansweredMicros) {
+  } else if (report.unanswered_read_micros() >= kUnansweredMicros &&
+             report.uptime_micros() >=
+                 report.unanswered_read_micros() + kCatchingUpMicros) {
     found->Add(Condition::kUnanswered, "Reads have waited on ", node.name,
                " for ", TopTimeText(report.unanswered_read_micros()));
   }
 }
 
-// A client that fails on several nodes is reported for the worst of them.
+// Each error is reported once, with the node and the client that have it most.
 void CheckFailing(const ClusterView& view, bool load_is_checked,
                   Findings* found) {
   using Row = std::pair<const NodeView*, const FailingRequests*>;
@@ -292,12 +300,18 @@ void CheckFailing(const ClusterView& view, bool load_is_checked,
       worst.emplace(Rate(row.per_second()), Row(&node, &row));
     }
   }
-  std::set<std::tuple<int, std::string, std::string>> told;
+  const auto error_of = [](const FailingRequests& row) {
+    return std::tuple(row.cause(), row.error(), row.detail());
+  };
+  std::set<decltype(error_of({}))> told;
   for (const auto& [rate, one] : worst) {
-    const auto [node, row] = one;
-    if (told.emplace(row->cause(), row->client(), row->account()).second) {
-      ReportFailing(view, *node, *row, found);
-    }
+    const FailingRequests& row = *one.second;
+    if (!told.insert(error_of(row)).second) continue;
+    const bool and_others = std::ranges::any_of(worst, [&](const auto& entry) {
+      const FailingRequests& other = *entry.second.second;
+      return other.client() != row.client() && error_of(other) == error_of(row);
+    });
+    ReportFailing(view, *one.first, row, and_others, found);
   }
 }
 

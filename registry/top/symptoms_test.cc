@@ -336,6 +336,19 @@ TEST_F(SymptomsTest, UnrenewedLeasesAndShortLivedProgramsAreHealthy) {
   EXPECT_EQ(Warnings(), "");
 }
 
+// A front end renews a session while it waits for a lock.
+TEST_F(SymptomsTest, WaitingForALockIsNoRenewal) {
+  Start();
+  for (int i = 0; i < 3; ++i) {
+    App curl = Open("curl", 1'000);
+    Repeat(1, [&] { Renew(curl); });
+    Do(&curl, Register{"locks", "k"});
+    Renew(curl);
+    Pass(1'500);
+  }
+  EXPECT_EQ(Warnings(), "");
+}
+
 TEST_F(SymptomsTest, ContentionAndOccasionalErrorsAreHealthy) {
   Start();
   App holder = Open("holder");
@@ -379,6 +392,20 @@ TEST(FailureCauseTest, NamesEachLimit) {
   EXPECT_EQ(cause(Error::kOutcomeUnknown, ""), FailingRequests::WRITES);
 }
 
+TEST(FailureMeterTest, ASlowClientFailsThreeTimesWithoutASuccess) {
+  FailureMeter meter;
+  const FailureMeter::Sender curl{"curl", ""};
+  for (int64_t second = 1; second <= 60; ++second) {
+    meter.Advance(raft::Time(second * 1'000'000));
+    EXPECT_EQ(meter.Sustained().size(), second > 30 && second <= 50 ? 1U : 0U)
+        << second;
+    if (second % 10 != 0) continue;
+    if (second < 50) meter.OnFailure(top::FailingRequests::WRITES, curl);
+    meter.OnFailure(top::FailingRequests::OVERLOAD, curl);
+    meter.OnRequests(curl, 1, 0);
+  }
+}
+
 TEST(FailureMeterTest, FollowsTheCommonestErrorAndBoundsItsRows) {
   FailureMeter meter;
   for (int64_t second = 1; second <= 20; ++second) {
@@ -392,7 +419,7 @@ TEST(FailureMeterTest, FollowsTheCommonestErrorAndBoundsItsRows) {
   const std::vector<top::FailingRequests> rows = meter.Sustained();
   ASSERT_EQ(rows.size(), 5U);
   EXPECT_EQ(rows[0].detail(), "new");
-  meter.Advance(raft::Time(31'000'000));
+  meter.Advance(raft::Time(46'000'000));
   EXPECT_TRUE(meter.idle());
 }
 
