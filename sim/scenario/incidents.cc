@@ -53,6 +53,7 @@ class IncidentDrawing {
     if (draws_.Chance(300'000)) Draw("errors_percent", 1, 3);
     if (draws_.Chance(300'000)) Draw("contests", 2, 10);
     spec_.Set("redacted", draws_.Chance(150'000));
+    spec_.Set("rests", draws_.Chance(300'000));
     from_us_ = kMillisecond * spec_.Get("from_ms");
     // The first failure takes a timeout, and so does the last one.
     heal_us_ = from_us_ + 2 * kMillisecond * spec_.Get("timeout_ms") +
@@ -78,6 +79,14 @@ class IncidentDrawing {
     } else {
       AddLastingFaults();
     }
+    if (incident >= Incident::kThrows && incident <= Incident::kQuota &&
+        incident != Incident::kHostsDown && incident != Incident::kHostsDie &&
+        draws_.Chance(300'000)) {
+      const int64_t period_ms = draws_.Between(2'000, 12'000);
+      Draw("on_ms", period_ms * 55 / 100, period_ms * 85 / 100);
+      spec_.Set("off_ms",
+                static_cast<uint32_t>(period_ms) - spec_.Get("on_ms"));
+    }
   }
 
  private:
@@ -99,6 +108,10 @@ class IncidentDrawing {
       Use({"calls"});
       return Draw("deploy_ms", 2'000, 8'000);
     }
+    if (Toss()) {
+      spec_.Set("messages", 1);
+      Draw("job_ms", 1'000, 20'000);
+    }
     const bool restarts = Toss();
     uint32_t node = 0;
     for (int64_t at_us = from_us_; at_us + kRoutineRestartUs < heal_us_;
@@ -117,6 +130,7 @@ class IncidentDrawing {
     Use({"calls"});
     if (incident == Incident::kThrows) {
       Draw("throws_percent", 60, 100);
+      spec_.Set("server", Toss());
     } else if (incident == Incident::kSlowHandlers) {
       const int64_t timeout_ms = spec_.Get("timeout_ms");
       Draw("handler_ms", timeout_ms / 2, 2 * timeout_ms);
@@ -125,6 +139,7 @@ class IncidentDrawing {
     } else if (incident == Incident::kCutOff) {
       Draw("cut_off", 1, 2);
       spec_.Set("refuses", Toss());
+      spec_.Set("spares_host", spec_.Get("hosts") > 1 && Toss());
     } else if (incident == Incident::kHostsDown) {
       spec_.Set("hosts_down", 1);
     } else if (Toss()) {
@@ -138,10 +153,12 @@ class IncidentDrawing {
     if (incident == Incident::kWrongName) {
       const bool type = Toss();
       spec_.Set(type ? "no_type" : "no_registry", 1);
+      spec_.Set("server", Toss());
       type ? Use({"calls", "messages"}) : Use({"writes", "reads"});
     } else if (incident <= Incident::kRemoved) {
       spec_.Set(incident == Incident::kRevoked ? "revoked" : "removed", 1);
       Use({"calls", "writes", "reads", "messages"});
+      spec_.Set("server", spec_.Has("calls") && Toss());
     } else if (incident == Incident::kQuota) {
       scenario_.config.bounds.node.requests_per_second = 40;
       Draw(Toss() ? "writes" : "reads", 4, 6);

@@ -46,7 +46,7 @@ constexpr IncidentCause kIncidentCauses[] = {
     {"throws_percent", 100},  // of the victim's calls
     {"handler_ms", 10'000},   // of each of them
     {"no_method"},            // The victim names one that does not exist.
-    {"no_type"},
+    {"no_type"},              // or no server
     {"no_registry"},
     {"cut_off", 2},  // So many programs cannot reach the hosts.
     {"hosts_down"},
@@ -69,7 +69,6 @@ bool HasCauseInPrograms(const WorkloadSpec& spec) {
 
 std::optional<Instant> FirstCauseOf(const Scenario& scenario,
                                     const WorkloadSpec& spec) {
-  if (spec.Has("wrong_clock")) return Instant();
   int64_t first_us = INT64_MAX;
   if (HasCauseInPrograms(spec)) first_us = kMillisecond * spec.Get("from_ms");
   for (const auto& [at_us, fault] : scenario.plan.faults) {
@@ -89,7 +88,7 @@ class IncidentsWorkload : public ProgramWorkload {
         heal_(host->scenario.plan.heal_at_us),
         first_cause_(FirstCauseOf(host->scenario, spec)),
         draws_(host->seed, Stream::kOperation, first),
-        rules_(host->violations, first_cause_) {
+        rules_(host->violations, first_cause_, spec.Has("wrong_clock")) {
     Process next = first;
     operator_ =
         host->Add(next++,
@@ -106,10 +105,12 @@ class IncidentsWorkload : public ProgramWorkload {
       users_.push_back(user);
       ++next;
     }
+    if (spec.Has("server")) users_.back()->Serve();
     for (; hosts_.size() < spec.Get("hosts"); ++next) {
-      hosts_.push_back(host->Add(next, std::make_unique<SharedHost>(
-                                           host, next, &has_accounts_,
-                                           SharedHostOptions{.threads = 16})));
+      hosts_.push_back(host->Add(
+          next, std::make_unique<SharedHost>(
+                    host, next, &has_accounts_,
+                    SharedHostOptions{.threads = 64, .delivery_threads = 48})));
       hosts_.back()->RunAsProgram("shop", raft::Millis(spec.Get("lease_ms")));
     }
     for (uint32_t node = 0; node < host->cluster->size(); ++node, ++next) {
@@ -119,18 +120,17 @@ class IncidentsWorkload : public ProgramWorkload {
       host->network->SetSecret(next, SecretOfNeighbor(kBystanderAccount));
     }
     if (!spec.Has("wrong_clock")) host->cluster->CorrectWallClocks();
-    if (first_cause_.has_value()) rules_.OnCause(heal_);
+    rules_.NoteRemains(DiagnosisRules::kOutage, heal_);
     SetLoads();
   }
 
   void OnApply(const raft::Entry& /*entry*/,
                const std::optional<registry::Command>& command,
                const registry::CommandReply& /*reply*/) override {
-    // A node learns of a death only when the program's sessions end.
     if (command.has_value() && !is_over_ && first_cause_.has_value() &&
         (std::holds_alternative<registry::ExpireSessions>(command->operation) ||
          std::holds_alternative<registry::CloseSessions>(command->operation))) {
-      rules_.OnCause(now());
+      rules_.NoteRemains(DiagnosisRules::kEndedSessions, now());
     }
   }
 
@@ -145,7 +145,7 @@ class IncidentsWorkload : public ProgramWorkload {
     hosted_ = hosted_ || std::ranges::all_of(hosts_, [](const SharedHost* one) {
                 return *one->accepts();
               });
-    if ((now() >= from_ && now() < heal_) != is_acute_) BeginOrEnd();
+    if (IsAcute() != is_acute_) BeginOrEnd();
     if (is_acute_ && now() >= next_strike_) Strike();
     if (now() >= heal_ && !is_over_) FollowRecovery();
   }
@@ -153,8 +153,6 @@ class IncidentsWorkload : public ProgramWorkload {
   Finding Unsettled() override {
     if (!is_over_) return {"incident_ends", "it has not ended: " + remains_};
     host_->violations->Judged("incident_ends");
-    // The rest of the run shows that warnings also end in an idle cluster.
-    if (!std::exchange(is_idle_, true)) SetLoads();
     if (rules_.WindowsHavePassed()) return {};
     return {"incident_ends", "the surveys have not outlasted the windows"};
   }
@@ -164,11 +162,17 @@ class IncidentsWorkload : public ProgramWorkload {
 
   void Count(Counters* counters) const override {
     rules_.Count(counters);
+    AddCounter("ends_judged_idle", rules_.ends_judged() && spec_.Has("rests"),
+               counters);
+    AddCounter("ends_judged_busy", rules_.ends_judged() && !spec_.Has("rests"),
+               counters);
     const auto count = [&](const char* cause, bool present) {
       AddCounter(absl::StrCat("failures_judged_", cause),
                  present && rules_.failures_judged(), counters);
     };
     count("faults", !HasCauseInPrograms(spec_));
+    count("server", spec_.Has("server"));
+    count("off_ms", spec_.Has("off_ms"));
     for (const IncidentCause& cause : kIncidentCauses) {
       if (cause.fails_requests) count(cause.option, spec_.Has(cause.option));
     }
@@ -181,30 +185,48 @@ class IncidentsWorkload : public ProgramWorkload {
   Instant now() const { return host_->scheduler->now(); }
   SteadyUser& victim() { return *users_.front(); }
 
+  bool IsAcute() const {
+    if (now() < from_ || now() >= heal_) return false;
+    const int64_t since_ms = (now().value() - from_.value()) / kMillisecond;
+    const int64_t on_ms = spec_.Get("on_ms");
+    return !spec_.Has("off_ms") ||
+           since_ms % (on_ms + spec_.Get("off_ms")) < on_ms;
+  }
+
   void SetLoads() {
-    SteadyLoad load{.timeout = raft::Millis(spec_.Get("timeout_ms")),
-                    .rival = kBystanderAccount};
-    if (!is_idle_) {
-      load.per_second = {spec_.Get("calls"), spec_.Get("writes"),
-                         spec_.Get("reads"), spec_.Get("messages"),
-                         spec_.Get("contests")};
-    }
+    SteadyLoad load{.per_second = {spec_.Get("calls"), spec_.Get("writes"),
+                                   spec_.Get("reads"), spec_.Get("messages"),
+                                   spec_.Get("contests")},
+                    .timeout = raft::Millis(spec_.Get("timeout_ms")),
+                    .rival = kBystanderAccount,
+                    .throws_percent = spec_.Get("errors_percent"),
+                    .throws_by_design = true,
+                    .server = spec_.Has("server") ? kSteadyServer : "",
+                    .job_us = kMillisecond * spec_.Get("job_ms")};
     SteadyLoad beside = load;
     for (const size_t kind : {kCalls, kWrites, kReads}) {
       beside.per_second[kind] *= spec_.Get("bystander");
     }
+    // The windows are long, and a little traffic can keep a warning alive.
+    for (size_t kind = 0; is_over_ && kind < kKinds; ++kind) {
+      load.per_second[kind] =
+          std::min(load.per_second[kind], spec_.Has("rests") ? 0U : 2U);
+      beside.per_second[kind] = 0;
+    }
+    beside.server.clear();
     beside.per_second[kMessages] = beside.per_second[kContests] = 0;
     beside.rival = kVictimAccount;
     beside.method = "other";
-    load.throws_percent = beside.throws_percent = spec_.Get("errors_percent");
     if (is_acute_) AddCauses(&load);
     victim().SetLoad(std::move(load));
     users_.back()->SetLoad(std::move(beside));
   }
 
   void AddCauses(SteadyLoad* load) const {
-    load->throws_percent =
-        std::max(load->throws_percent, spec_.Get("throws_percent"));
+    if (spec_.Has("throws_percent")) {
+      load->throws_percent = spec_.Get("throws_percent");
+      load->throws_by_design = false;
+    }
     load->handler_us += kMillisecond * spec_.Get("handler_ms");
     load->kills = spec_.Has("kills_hosts");
     load->write_bytes += spec_.Get("write_bytes");
@@ -212,6 +234,7 @@ class IncidentsWorkload : public ProgramWorkload {
     if (load->message_bytes > 0) load->messages_due = heal_;
     if (spec_.Has("no_method")) load->method = kMissingMethod;
     if (spec_.Has("no_type")) load->type = "ordres";
+    if (spec_.Has("no_type") && spec_.Has("server")) load->server = "sevrer";
     if (spec_.Has("no_registry")) load->registry = "shraed";
     for (const size_t kind : {kWrites, kReads}) {
       uint32_t& rate = load->per_second[kind];
@@ -224,6 +247,7 @@ class IncidentsWorkload : public ProgramWorkload {
     SetLoads();
     for (uint32_t user = 0; user < spec_.Get("cut_off"); ++user) {
       for (const SharedHost* one : hosts_) {
+        if (spec_.Has("spares_host") && one == hosts_.front()) continue;
         CutOrJoin(users_[user]->process(), one->process());
       }
     }
@@ -264,39 +288,30 @@ class IncidentsWorkload : public ProgramWorkload {
   }
 
   void FollowRecovery() {
-    if (spec_.Has("wrong_clock")) host_->cluster->CorrectWallClocks();
-    if (const char* remains = WhatRemains()) {
-      remains_ = remains;
-      rules_.OnCause(now());
-    }
+    using enum DiagnosisRules::Remains;
+    Cluster& cluster = *host_->cluster;
+    if (spec_.Has("wrong_clock")) cluster.CorrectWallClocks();
+    const auto note = [this](DiagnosisRules::Remains what, const char* text) {
+      rules_.NoteRemains(what, now());
+      remains_ = text;
+    };
+    remains_ = "requests still fail";
     for (const SteadyUser* user : users_) {
-      if (user->last_failure() <= rules_.last_cause()) continue;
-      remains_ = "requests still fail";
-      rules_.OnCause(user->last_failure());
+      rules_.NoteRemains(kFailures, user->last_failure());
     }
-    is_over_ = now() > std::max(heal_, rules_.last_cause()) + kIncidentCalmUs;
-  }
-
-  // Returns a cause that outlasts the heal, or null.
-  const char* WhatRemains() const {
-    if (!hosted_) return "the programs have not started";
-    for (uint32_t node = 0; node < host_->cluster->size(); ++node) {
-      if (!host_->cluster->up(node)) return "a node is down";
-    }
-    if (!host_->cluster->leader().has_value()) return "there is no leader";
     for (const SharedHost* one : hosts_) {
-      if (!*one->accepts()) return "a host has not restarted";
+      if (!*one->accepts()) note(kFailures, "a host has not started");
     }
-    const registry::StateMachine& state = host_->state();
     const uint64_t memory = host_->scenario.config.bounds.memory;
-    if (memory > 0 && state.memory() > memory / 8) return "the data is large";
-    const registry::MessageTotals messages = state.messages().TotalsOf(
-        state.TypeOf(kSharedType), host_->cluster->WallTime());
-    if (messages.longest_wait > raft::Millis(1'000) ||
-        !state.mailboxes().interruptions().empty()) {
-      return "messages wait";
+    if (memory > 0 && host_->state().memory() > memory / 3) {
+      note(kData, "the data is still large");
     }
-    return nullptr;
+    if (!cluster.leader().has_value()) note(kOutage, "there is no leader");
+    for (uint32_t node = 0; node < cluster.size(); ++node) {
+      if (!cluster.up(node)) note(kOutage, "a node is down");
+    }
+    is_over_ = now() > rules_.last_remains() + kIncidentCalmUs;
+    if (is_over_) SetLoads();
   }
 
   void Survey() {
@@ -312,7 +327,7 @@ class IncidentsWorkload : public ProgramWorkload {
     }
     if (now() < next_survey_) return;
     next_survey_ = now() + draws_.Between(kSecond / 2, kSecond * 3 / 2) *
-                               (is_idle_ ? 3 : 1);
+                               (is_over_ ? 3 : 1);
     asked_ = now();
     for (Surveyor* one : surveyors_) one->Ask();
     const int64_t lag_us =
@@ -400,9 +415,8 @@ class IncidentsWorkload : public ProgramWorkload {
   std::string secret_;  // of the operator
   bool has_accounts_ = false;
   bool hosted_ = false;
-  bool is_acute_ = false;  // from `from_` until `heal_`
+  bool is_acute_ = false;  // The causes in the programs are switched on.
   bool is_over_ = false;
-  bool is_idle_ = false;
   std::string remains_;
   uint64_t deploys_ = 0;
   Instant next_step_;
@@ -437,6 +451,9 @@ std::string WhyInvalidIncidents(const Scenario& scenario,
       (spec.Has("host_life_ms") || spec.Has("kills_hosts"))) {
     return "hosts that keep dying would park messages for good";
   }
+  if (spec.Has("job_ms") && spec.Get("messages") > 2) {
+    return "more than two jobs a second would have to wait for threads";
+  }
   return "";
 }
 
@@ -455,7 +472,13 @@ std::vector<WorkloadOption> OptionsOfIncidents() {
       {"errors_percent", 0, 3},  // of all calls, at all times
       {"deploy_ms", 0, 60'000},  // The hosts drain and restart in turn.
       {"redacted"},              // The viewer lacks `cluster`.
+      {"server"},  // The victim calls the bystander's server, not actors.
+      {"job_ms", 0, 20'000},  // Each message takes so long, on a new key.
+      {"rests"},  // The programs fall silent once the incident is over.
       {"from_ms", 5'000, 600'000},
+      {"on_ms", 0, 60'000},  // With `off_ms`, the causes come and go.
+      {"off_ms", 0, 60'000},
+      {"spares_host"},  // `cut_off` spares the first host.
       {"wrong_clock"},  // A node's wall clock may be far off until the heal.
       {"refuses"},      // `cut_off` refuses connections, and is not silent.
   };

@@ -1,12 +1,14 @@
 // The rules for the warnings of `registryctl top`.
 //   failures_are_diagnosed  if one kind of a program's requests has mostly
 //                           failed for 15 s, and still does, there is a warning
-//   warnings_have_a_cause   there is no warning before the first cause, and
-//                           none whose window has passed since the last one
+//   warnings_have_a_cause   there is no warning before the first cause
+//   warnings_end            there is no warning whose window has passed since
+//                           the last cause
 #ifndef RAREGISTRY_SIM_WORKLOADS_INCIDENTS_DIAGNOSIS_RULES_H_
 #define RAREGISTRY_SIM_WORKLOADS_INCIDENTS_DIAGNOSIS_RULES_H_
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <optional>
 #include <set>
@@ -42,6 +44,7 @@ struct RequestResults {
 
   std::string name;
   std::vector<Result> all = {};  // by `done`
+  std::optional<Instant> first_failure = {};
   std::string last_error = {};
 };
 
@@ -53,17 +56,31 @@ struct TopSurvey {
 
 class DiagnosisRules {
  public:
+  // What an injected cause leaves behind after the heal. Each of these prolongs
+  // only the warnings that it concerns.
+  enum Remains : uint8_t {
+    kOutage,         // A node is down, or none leads. This concerns all.
+    kFailures,       // Requests fail, or a host has not restarted.
+    kEndedSessions,  // A node learns of a death only when the sessions end.
+    kData,           // The victim's large values are still stored.
+    kRemainsEnd
+  };
   // The requests that are sent during a survey, and for this long after it,
   // show whether the trouble went on.
   static constexpr int64_t kLookAheadUs = kSecond;
 
-  DiagnosisRules(Violations* violations, std::optional<Instant> first_cause)
-      : violations_(violations), first_cause_(first_cause) {}
+  // With `wrong_clock`, a wall clock may be wrong from the start.
+  DiagnosisRules(Violations* violations, std::optional<Instant> first_cause,
+                 bool wrong_clock)
+      : violations_(violations),
+        first_cause_(first_cause),
+        wrong_clock_(wrong_clock) {}
 
   void Watch(const RequestResults* results) { watched_.push_back(results); }
-  // A cause of trouble has existed until `at`.
-  void OnCause(Instant at) { last_cause_ = std::max(last_cause_, at); }
-  Instant last_cause() const { return last_cause_; }
+  void NoteRemains(Remains what, Instant at) {
+    until_[what] = std::max(until_[what], at);
+  }
+  Instant last_remains() const { return std::ranges::max(until_); }
 
   // Call this once the requests of the look-ahead have their results.
   void Judge(const TopSurvey& survey) {
@@ -86,47 +103,86 @@ class DiagnosisRules {
   }
 
   bool failures_judged() const { return failures_judged_; }
+  bool ends_judged() const { return !seen_.empty() && WindowsHavePassed(); }
   void Count(Counters* counters) const {
     AddCounter("failures_judged", failures_judged_, counters);
-    AddCounter("ends_judged", !seen_.empty() && WindowsHavePassed(), counters);
+    AddCounter("failures_shown_only_by_symptoms", only_symptoms_, counters);
     AddCounter("health_judged",
                !first_cause_.has_value() && judged_until_ > Instant(),
                counters);
-    for (const registry::Condition condition : seen_) {
+    for (const Condition condition : seen_) {
       AddCounter("warned_" + std::string(SpecOf(condition).kind), 1, counters);
     }
   }
 
  private:
+  using Condition = registry::Condition;
   using Result = RequestResults::Result;
+
+  static constexpr int64_t kFailingUs = 15 * kSecond;
+
+  static bool IsOfClocks(Condition condition) {
+    return condition == Condition::kClockSkew ||
+           condition == Condition::kTimersLate;
+  }
+  static bool IsSymptom(const registry::TopWarning& warning) {
+    using enum registry::Condition;
+    return std::set{kNodeRestarts, kRepeatedElections, kProgramRestarts,
+                    kLostLeases,   kCallsFailing,      kRefusals,
+                    kDenied,       kRequestsFailing,   kUnanswered}
+        .contains(warning.condition);
+  }
 
   // The nodes measure a window with clocks that may be 5% slow.
   static int64_t WindowUs(const registry::ConditionSpec& spec) {
     return spec.window_seconds * kSecond * 100 / 95;
   }
-  Instant EndOf(registry::Condition condition) const {
-    return last_cause_ + WindowUs(SpecOf(condition));
+  Instant LastCauseOf(Condition condition) const {
+    using enum registry::Condition;
+    switch (condition) {
+      case kUnreachable:
+      case kNoLeader:
+      case kSlowDisk:
+      case kSlowLink:
+      case kDiskFull:
+      case kStalled:
+      case kClockSkew:
+      case kNodeRestarts:
+      case kRepeatedElections:
+        return until_[kOutage];
+      case kProgramRestarts:
+      case kLostLeases:
+      case kHostCrashes:
+        return std::max(until_[kOutage], until_[kEndedSessions]);
+      case kMemory:
+        return std::max(until_[kOutage], until_[kData]);
+      default:
+        return std::max(until_[kOutage], until_[kFailures]);
+    }
+  }
+  Instant EndOf(Condition condition) const {
+    return LastCauseOf(condition) + WindowUs(SpecOf(condition));
   }
 
-  // The first span shows that the failures began at least 15 s ago.
   static bool KeepFailing(const RequestResults& results,
                           const TopSurvey& survey) {
-    const auto failed_between = [&](int64_t from_s, int64_t to_s) {
-      return results.MostlyFailed(
-          &Result::done, Instant(survey.begun.value() - from_s * kSecond),
-          Instant(survey.begun.value() - to_s * kSecond));
-    };
-    return failed_between(5, 0) && failed_between(10, 5) &&
-           failed_between(15, 10) && failed_between(16, 15) &&
+    const Instant since(survey.begun.value() - kFailingUs);
+    return results.first_failure.has_value() &&
+           *results.first_failure <= since &&
+           results.MostlyFailed(&Result::done, since, survey.begun) &&
            results.MostlyFailed(&Result::sent, survey.begun,
                                 survey.ended + kLookAheadUs);
   }
 
-  void JudgeFailures(const TopSurvey& survey) {
+  void JudgeFailures(TopSurvey survey) {
+    // A wrong clock fails no request, and would hide every miss in its run.
+    std::erase_if(survey.warnings,
+                  [](const auto& one) { return IsOfClocks(one.condition); });
     for (const RequestResults* results : watched_) {
       if (!KeepFailing(*results, survey)) continue;
       violations_->Judged("failures_are_diagnosed");
       failures_judged_ = true;
+      only_symptoms_ |= std::ranges::all_of(survey.warnings, IsSymptom);
       if (!survey.warnings.empty()) return;
       return violations_->Add(
           Violation::Kind::kLiveness, "failures_are_diagnosed",
@@ -139,24 +195,28 @@ class DiagnosisRules {
 
   void JudgeWarnings(const TopSurvey& survey) {
     const bool early = !first_cause_.has_value() || survey.ended < first_cause_;
-    if (early || std::ranges::any_of(seen_, [&](registry::Condition condition) {
-          return survey.begun > EndOf(condition);
-        })) {
-      violations_->Judged("warnings_have_a_cause");
+    if (early) violations_->Judged("warnings_have_a_cause");
+    for (const Condition condition : seen_) {
+      if (survey.begun > EndOf(condition)) violations_->Judged("warnings_end");
     }
     for (const registry::TopWarning& warning : survey.warnings) {
-      seen_.insert(warning.condition);
-      if (!early && survey.begun <= EndOf(warning.condition)) continue;
-      const registry::ConditionSpec& spec = SpecOf(warning.condition);
+      const Condition condition = warning.condition;
+      seen_.insert(condition);
+      const std::string text =
+          absl::StrCat(", but top warned at ", MillisText(survey.begun), " of ",
+                       std::string(warning.kind()), ": ", warning.text);
+      if (early && !(wrong_clock_ && IsOfClocks(condition))) {
+        return violations_->Add(Violation::Kind::kSafety,
+                                "warnings_have_a_cause",
+                                "nothing had been wrong" + text);
+      }
+      if (survey.begun <= EndOf(condition)) continue;
       return violations_->Add(
-          Violation::Kind::kSafety, "warnings_have_a_cause",
-          absl::StrCat(early ? "nothing had been wrong"
-                             : absl::StrCat("the last cause ended at ",
-                                            MillisText(last_cause_),
-                                            ", and the window is ",
-                                            spec.window_seconds, " s"),
-                       ", but top warned at ", MillisText(survey.begun), " of ",
-                       std::string(spec.kind), ": ", warning.text));
+          Violation::Kind::kLiveness, "warnings_end",
+          absl::StrCat("the last cause ended at ",
+                       MillisText(LastCauseOf(condition)),
+                       ", and the window is ", SpecOf(condition).window_seconds,
+                       " s", text));
     }
   }
 
@@ -166,11 +226,13 @@ class DiagnosisRules {
 
   Violations* const violations_;
   const std::optional<Instant> first_cause_;
-  Instant last_cause_;
+  const bool wrong_clock_;
+  std::array<Instant, kRemainsEnd> until_ = {};
   Instant judged_until_;
   std::vector<const RequestResults*> watched_;
   std::set<registry::Condition> seen_;
   bool failures_judged_ = false;
+  bool only_symptoms_ = false;  // No known cause accompanied some failures.
 };
 
 }  // namespace raregistry::sim

@@ -19,6 +19,8 @@
 
 namespace raregistry::sim {
 
+inline constexpr char kSteadyServer[] = "server";
+
 struct SteadyLoad {
   // A contest is an attempt to take the lock of `rival`, or a comparison that
   // fails. No rule counts it.
@@ -32,7 +34,10 @@ struct SteadyLoad {
   std::string method = "work";
   int64_t handler_us = kMillisecond;  // of a call
   uint32_t throws_percent = 0;        // of the calls
-  bool kills = false;                 // each call kills its host
+  bool throws_by_design = false;      // Then these are no failures.
+  std::string server = {};  // If set, it gets the calls instead of the actors.
+  int64_t job_us = 0;  // If set, each message is a job with a key of its own.
+  bool kills = false;  // each call kills its host
   size_t write_bytes = 1;
   size_t message_bytes = 0;
   Instant messages_due = {};  // at the earliest
@@ -50,6 +55,11 @@ class SteadyUser : public Neighbor {
                   {account + "'s reads"},
                   {account + "'s messages"}}} {}
 
+  // Runs kSteadyServer too. Call this before Start, and never kill it then.
+  void Serve() {
+    serves_ = true;
+    context_->network->Listen(process_, registry::Listener::kClient, Address());
+  }
   void SetLoad(SteadyLoad load) {
     load_ = std::move(load);
     turns_.Request();
@@ -57,7 +67,6 @@ class SteadyUser : public Neighbor {
   const std::array<RequestResults, kContests>& results() const {
     return results_;
   }
-  // Apart from those that it has asked a handler for.
   Instant last_failure() const { return last_failure_; }
   void Count(Counters* counters) const override {
     AddCounter("contests_lost", contests_lost_, counters);
@@ -71,8 +80,10 @@ class SteadyUser : public Neighbor {
     size_t kind = 0;
     Instant sent;
     bool throws = false;
+    bool by_design = false;
   };
 
+  std::string Address() const { return absl::StrCat("c", process_, ":1"); }
   static std::string LockOf(const std::string& account) {
     return account + "/lock";
   }
@@ -83,6 +94,13 @@ class SteadyUser : public Neighbor {
   void Begin() override {
     open_.clear();
     lock_ = 0;
+    if (!serves_) return;
+    link_->Do(registry::HoldName{.held = registry::HeldId(++last_id_),
+                                 .registry = kSharedNames,
+                                 .key = kSteadyServer,
+                                 .deadline = raft::Time::Never(),
+                                 .waits = true,
+                                 .serves = true});
   }
 
   raft::Time Work(raft::Time now) override {
@@ -117,24 +135,18 @@ class SteadyUser : public Neighbor {
     Open& open = open_[id] = {kind, now};
     if (kind == kCalls) {
       open.throws = number * load_.throws_percent % 100 < load_.throws_percent;
-      return link_->Do(registry::StartMessage{
-          .message = registry::MessageId(id),
-          .registry = load_.type,
-          .key = Key(draws_.Below(kActorKeys)),
-          .text =
-              absl::StrCat(load_.handler_us, open.throws ? kThrowsError : "",
-                           load_.kills ? kKillsHost : ""),
-          .deadline = deadline,
-          .method = load_.method});
+      open.by_design = open.throws && load_.throws_by_design;
+      return link_->Do(Call(id, open.throws, deadline));
     }
     if (kind == kMessages) {
       const int64_t delay_us = load_.messages_due.value() - now.value();
       return link_->Do(registry::StoreMessage{
           .question = registry::QuestionId(id),
           .send = {.registry = load_.type,
-                   .key = Key(kActorKeys),
+                   .key = Key(kActorKeys + (load_.job_us > 0 ? number : 0)),
                    .method = "other",
-                   .request = "100" + std::string(load_.message_bytes, ' '),
+                   .request = std::to_string(100 + load_.job_us) +
+                              std::string(load_.message_bytes, ' '),
                    .delay = raft::Micros(std::max<int64_t>(delay_us, 0))},
           .deadline = deadline});
     }
@@ -146,6 +158,21 @@ class SteadyUser : public Neighbor {
                                           .lock = true});
     }
     link_->Do(Question(kind, id, deadline));
+  }
+
+  registry::StartMessage Call(uint64_t id, bool throws, raft::Time deadline) {
+    registry::StartMessage call{
+        .message = registry::MessageId(id),
+        .registry = kSharedNames,
+        .key = load_.server,
+        .text = absl::StrCat(load_.handler_us, throws ? kThrowsError : "",
+                             load_.kills ? kKillsHost : ""),
+        .deadline = deadline};
+    if (!load_.server.empty()) return call;
+    call.registry = load_.type;
+    call.key = Key(draws_.Below(kActorKeys));
+    call.method = load_.method;
+    return call;
   }
 
   registry::AskAboutName Question(size_t kind, uint64_t id,
@@ -191,6 +218,16 @@ class SteadyUser : public Neighbor {
       if (lost->held.value() != lock_) return;
       lock_ = 0;
       turns_.Request();
+    } else if (const auto* run = std::get_if<registry::RunMessage>(&effect)) {
+      link_->Do(registry::MessageRun{run->held, run->ticket,
+                                     run->text.ends_with(kThrowsError)
+                                         ? registry::CallOutcome::kFailed
+                                         : registry::CallOutcome::kReplied,
+                                     "the server's text"});
+    } else if (const auto* back = std::get_if<registry::TakeBack>(&effect)) {
+      link_->Do(registry::TakenBack{.held = back->held});
+    } else if (std::holds_alternative<registry::Listen>(effect)) {
+      link_->Do(registry::Listening{.address = Address()});
     }
   }
 
@@ -204,16 +241,18 @@ class SteadyUser : public Neighbor {
       return;
     }
     const Instant now = context_->scheduler->now();
-    const bool failed = error != registry::Error::kOk;
+    const bool failed = error != registry::Error::kOk && !open.by_design;
     written_ += open.kind == kWrites && !failed;
-    results_[open.kind].all.push_back({open.sent, now, failed});
+    RequestResults& results = results_[open.kind];
+    results.all.push_back({open.sent, now, failed});
     if (!failed) return;
-    results_[open.kind].last_error =
-        absl::StrCat(std::string(ToString(error)), ": ", why);
-    if (!open.throws) last_failure_ = now;
+    results.first_failure = results.first_failure.value_or(now);
+    results.last_error = absl::StrCat(std::string(ToString(error)), ": ", why);
+    last_failure_ = now;
   }
 
   SteadyLoad load_;
+  bool serves_ = false;
   std::array<RequestResults, kContests> results_;
   std::array<raft::Time, kKinds> due_ = {};
   std::array<uint64_t, kKinds> sent_ = {};

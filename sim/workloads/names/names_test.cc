@@ -320,7 +320,9 @@ TEST(NameWorldTest, TopWarnsOfEachIncidentAndOfNothingElse) {
     RunWell(DrawWorld("incidents", {.seed = seed}), &sums);
   }
   EXPECT_GE(sums["failures_judged"], 10U);
-  EXPECT_GE(sums["ends_judged"], 14U);
+  EXPECT_GE(sums["failures_shown_only_by_symptoms"], 5U);
+  EXPECT_GE(sums["ends_judged_busy"], 8U);
+  EXPECT_GE(sums["ends_judged_idle"], 2U);
   EXPECT_EQ(sums["health_judged"], 2U);
   for (const std::string cause :
        {"throws_percent", "no_method", "cut_off", "hosts_down", "revoked",

@@ -69,6 +69,7 @@ class TimedActor : public registry::ActorObject {
 
 struct SharedHostOptions {
   size_t threads = 0;
+  size_t delivery_threads = 1;
   registry::ActorsOptions actors = {};
   bool nested = false;  // Each batch first calls another actor, and waits.
   // Each batch of these keys sends a plain read, and does not wait for it.
@@ -114,12 +115,13 @@ class SharedHost : public Neighbor {
   std::string Address() const { return "c" + std::to_string(process_) + ":1"; }
 
   void Begin() override {
-    link_->Do(registry::HostActors{.host = kHosting,
-                                   .type = kSharedType,
-                                   .durable = true,
-                                   .reads = {"get"},
-                                   .methods = {"get", "work", "other"},
-                                   .delivery_threads = 1});
+    link_->Do(
+        registry::HostActors{.host = kHosting,
+                             .type = kSharedType,
+                             .durable = true,
+                             .reads = {"get"},
+                             .methods = {"get", "work", "other"},
+                             .delivery_threads = options_.delivery_threads});
     if (options_.drains_after.has_value()) {
       drain_at_ = turns_.Read() + *options_.drains_after;
     }
