@@ -369,7 +369,7 @@ void ActorCalls::Finish(uint64_t number, Error error, std::string text,
   }
   deadlines_.erase({call.deadline, number});
   bytes_ -= call.request().size();
-  Meter({route.type, route.key, call.method}, error, text, call.threw, *env);
+  Meter(TargetOf(route, call), error, text, call.threw, *env);
   Report({call.message, error, std::move(text), from_handler}, call.crashes,
          env);
   spare_calls_.Keep(std::move(node));

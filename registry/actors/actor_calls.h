@@ -195,6 +195,9 @@ class ActorCalls {
   };
 
   bool polls() const { return links_.channel() == ActorChannel::kPolls; }
+  static CallMeter::Target TargetOf(const Route& route, const Call& call) {
+    return {route.type, route.key, call.method, route.at.address};
+  }
   void Meter(const CallMeter::Target& target, Error error,
              std::string_view text, bool threw, const Env& env) {
     if (polls()) return;

@@ -438,8 +438,10 @@ void ActorHosting::OnHandlersSeen(const HandlersSeen& seen, Env* env) {
   for (const RunningHandler& one : seen.running) {
     const Activation* actor = activations_.Find(one.activation);
     if (actor == nullptr) continue;
-    handlers.push_back({one, actor->key, batches_.status(actor->id).started,
-                        actor->phase == Activation::Phase::kStopping});
+    handlers.push_back(
+        {one, actor->key, batches_.status(actor->id).started,
+         actor->phase == Activation::Phase::kStopping,
+         deliveries_.IsRunning(*actor) && !calls_.HasQueued(actor->id)});
   }
   type.condition.OnHandlersSeen(handlers, seen.has_free_thread, env);
   for (const ActivationId id : batches_.OnHandlersSeen(type, seen, env->now)) {

@@ -29,6 +29,7 @@ class HostCondition {
     std::string key;
     bool started = false;  // a batch of the actor has run
     bool stopping = false;
+    bool job = false;  // it runs a message, and no call waits for the actor
   };
 
   explicit HostCondition(const HostActors& settings)

@@ -1,6 +1,7 @@
 #include "registry/actors/host_meter.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -26,11 +27,10 @@ constexpr size_t kJobRowsMax = 2;
 constexpr size_t kFailingRowsMax = 1;
 // A slow message matters only if messages wait this long, or calls wait for it.
 constexpr raft::Duration kTroubleMessageWait = raft::Millis(5'000);
-constexpr raft::Duration kUsualJobMemory = raft::Millis(600'000);
-constexpr size_t kUsualJobsMax = 16;
-// Refusals last if they continue for this long, without a gap as long. One call
-// is refused repeatedly until its timeout, which is 5 s by default.
+// One call is refused repeatedly until its timeout, which is 5 s by default.
 constexpr raft::Duration kLastingRefusals = raft::Millis(6'000);
+constexpr uint64_t kLastingRefusalsMin = 3;
+constexpr raft::Duration kRefusalGapMax = raft::Millis(15'000);
 
 // Dividing by a power of two is exact, and so the same on every machine.
 float RateIn(raft::Duration window, uint64_t count) {
@@ -128,10 +128,12 @@ void AddKeyRows(std::vector<Ranking::Row> slow, std::vector<Ranking::Row> busy,
   for (const Ranking::Row& row : busy) AddKeyRow(row, window, report);
 }
 
-void AddHungRows(std::vector<HostCondition::Handler> hung, raft::Time now,
+// A job may be merely slow. The node knows whether other messages wait for it.
+void AddHungRows(const HostCondition& condition, raft::Time now,
                  top::HostReport* report) {
+  std::vector<HostCondition::Handler> hung = condition.hung();
   std::ranges::sort(hung, {}, [](const HostCondition::Handler& one) {
-    return std::pair(one.running.since, one.running.activation);
+    return std::tuple(one.job, one.running.since, one.running.activation);
   });
   hung.resize(std::min(hung.size(), kHungRowsMax));
   for (const HostCondition::Handler& one : hung) {
@@ -140,6 +142,9 @@ void AddHungRows(std::vector<HostCondition::Handler> hung, raft::Time now,
     key->set_key(Ranking::Shortened(one.key));
     key->set_method(one.running.method.empty() ? hook : one.running.method);
     key->set_hung_micros((now - one.running.since).value());
+    if (one.job && !condition.stuck()) {
+      key->set_caller_session(HostMeter::kMessages.ToWire());
+    }
     report->set_troubled(true);
   }
 }
@@ -157,7 +162,11 @@ raft::Duration IntervalAfter(const top::HostReport& report, size_t hosts) {
 void HostMeter::Count(CallSource caller, bool failed) {
   ++calls_;
   if (failed) ++failed_;
-  if (caller_votes_ == 0) caller_ = caller;
+  if (caller_votes_ == 0 && caller != caller_) {
+    caller_ = caller;
+    caller_calls_ = 0;
+  }
+  if (caller == caller_) ++caller_calls_;
   caller_votes_ = caller == caller_ ? caller_votes_ + 1 : caller_votes_ - 1;
 }
 
@@ -187,36 +196,6 @@ void HostMeter::NoteMessage(std::string_view key, const ActorMessage& message,
                                              (message.waits_since() + took));
   }
   RankRun(call, took.value() + waited.value(), took, waited, &jobs_);
-  if (result.ok() && 2 * took.value() > env.options.hung_after.value()) {
-    NoteJob(message.method, took, waited >= kTroubleMessageWait, env.now);
-  }
-}
-
-void HostMeter::NoteJob(const std::string& method, raft::Duration took,
-                        bool delayed, raft::Time now) {
-  std::erase_if(usual_jobs_, [&](const auto& job) {
-    return job.second.until <= now || (delayed && job.first == method);
-  });
-  if (delayed ||
-      (usual_jobs_.size() == kUsualJobsMax && !usual_jobs_.contains(method))) {
-    return;
-  }
-  // One outlier is forgotten, because much shorter runs do not renew it.
-  UsualJob& usual = usual_jobs_[method];
-  if (2 * took.value() < usual.took.value()) return;
-  usual = {std::max(usual.took, took), now + kUsualJobMemory};
-}
-
-std::vector<HostCondition::Handler> HostMeter::HungOf(
-    const HostCondition& condition, raft::Time now) const {
-  std::vector<HostCondition::Handler> hung = condition.hung();
-  if (condition.stuck()) return hung;
-  std::erase_if(hung, [&](const HostCondition::Handler& one) {
-    const auto usual = usual_jobs_.find(one.running.method);
-    return usual != usual_jobs_.end() && now < usual->second.until &&
-           (now - one.running.since).value() < 2 * usual->second.took.value();
-  });
-  return hung;
 }
 
 void HostMeter::NoteRefused(const Call& call, std::string_view cause,
@@ -224,9 +203,8 @@ void HostMeter::NoteRefused(const Call& call, std::string_view cause,
   if (!env.options.reports) return;
   ++calls_;
   ++refused_;
-  if (!last_refusal_ || env.now - *last_refusal_ >= kLastingRefusals) {
-    first_refusal_ = env.now;
-  }
+  if (env.now - last_refusal_ > kRefusalGapMax) series_ = 0;
+  if (series_++ == 0) first_refusal_ = env.now;
   last_refusal_ = env.now;
   busy_.Add(call.key, 1, call.method, call.caller.ToWire());
   causes_.Add(cause.substr(0, cause.find(" (see ")));  // Advice would not fit.
@@ -244,12 +222,12 @@ std::string HostMeter::TakeReport(const std::string& type,
   begun_ = begun_.value_or(now);
   report.set_uptime_micros(std::max<int64_t>((now - *begun_).value(), 1));
   report.set_troubled(refused_ > 0);
-  const bool lasting =
-      refused_ > 0 && last_refusal_ >= first_refusal_ + kLastingRefusals;
+  const bool lasting = refused_ > 0 && series_ >= kLastingRefusalsMin &&
+                       last_refusal_ >= first_refusal_ + kLastingRefusals;
   report.set_refusals(lasting ? top::HostReport::LASTING
                               : top::HostReport::BRIEF);
-  // Among equal callers, the vote ends with an arbitrary one barely ahead.
-  if (std::exchange(caller_votes_, 0) > (calls_ - refused_) / 10) {
+  caller_votes_ = 0;
+  if (2 * std::exchange(caller_calls_, 0) > calls_ - refused_) {
     report.set_caller_session(caller_.ToWire());
   }
   report.set_calls_per_second(RateIn(window, std::exchange(calls_, 0)));
@@ -257,7 +235,7 @@ std::string HostMeter::TakeReport(const std::string& type,
   report.set_failed_per_second(RateIn(window, std::exchange(failed_, 0)));
   for (const auto& cause : causes_.Top(1)) report.set_refusal_cause(cause.key);
   AddFailingRows(failures_, now, &report);
-  AddHungRows(HungOf(condition, now), now, &report);
+  AddHungRows(condition, now, &report);
   const std::vector<Ranking::Row> busy = busy_.Top(SIZE_MAX);
   AddKeyRows(slow_.Top(kSlowRowsMax), busy, window, &report);
   AddJobRows(jobs_.Top(kJobRowsMax), busy, window, &report);

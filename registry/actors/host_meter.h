@@ -5,11 +5,9 @@
 #define RAREGISTRY_REGISTRY_ACTORS_HOST_METER_H_
 
 #include <cstdint>
-#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "registry/actors/host_condition.h"
 #include "registry/top/call_meter.h"
@@ -49,18 +47,7 @@ class HostMeter {
                          raft::Time now);
 
  private:
-  // The longest recent run of a message handler while no work waited.
-  struct UsualJob {
-    raft::Duration took;
-    raft::Time until;
-  };
-
   void Count(CallSource caller, bool failed);
-  void NoteJob(const std::string& method, raft::Duration took, bool delayed,
-               raft::Time now);
-  // Omits the handlers that are known to be slow jobs.
-  std::vector<HostCondition::Handler> HungOf(const HostCondition& condition,
-                                             raft::Time now) const;
 
   std::optional<raft::Time> begun_;
   raft::Time window_start_;
@@ -69,16 +56,17 @@ class HostMeter {
   uint64_t failed_ = 0;
   CallSource caller_;  // leads the majority vote of all calls
   uint64_t caller_votes_ = 0;
-  Ranking busy_;    // keys by calls and quick messages
-  Ranking slow_;    // keys by the time of their slow calls
+  uint64_t caller_calls_ = 0;  // since it has taken the lead
+  Ranking busy_;               // keys by calls and quick messages
+  Ranking slow_;               // keys by the time of their slow calls
   Ranking jobs_;    // keys by the time and the waits of their slow messages
   Ranking causes_;  // of refusals
 
   // These outlast a window.
   CallMeter failures_;
   raft::Time first_refusal_;  // of the latest series
-  std::optional<raft::Time> last_refusal_;
-  std::map<std::string, UsualJob> usual_jobs_;  // by method
+  raft::Time last_refusal_;
+  uint64_t series_ = 0;  // its refusals
 
   // Of the last report.
   Route route_;

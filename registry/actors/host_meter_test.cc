@@ -42,15 +42,14 @@ class HostMeterTest : public testing::Test {
         .sent = env_.now + raft::Millis(1'000'000 - millis - waited_millis)};
     type_.meter.NoteMessage(key, message, {.took = raft::Millis(millis)}, env_);
   }
-  void HangHandlers(const std::string& suffix, const std::string& method,
-                    bool has_free_thread = false) {
+  void HangHandlers(const std::string& suffix, const std::string& method) {
     std::vector<HostCondition::Handler> handlers;
     for (int i = 9; i > 0; --i) {
       handlers.push_back({{ActivationId(i), method, raft::Time(i)},
                           std::to_string(i) + suffix});
     }
     env_.now = env_.now + raft::Millis(6'000);
-    type_.condition.OnHandlersSeen(handlers, has_free_thread, &env_);
+    type_.condition.OnHandlersSeen(handlers, /*has_free_thread=*/false, &env_);
   }
 
   HostedType type_{{.host = ActorHostId(1),
@@ -122,11 +121,18 @@ TEST_F(HostMeterTest, SlowJobsAreTroubleOnlyIfMessagesWait) {
   EXPECT_EQ(EndWindow().keys().at(1).wait_micros(), 2'000'000U);
 }
 
-TEST_F(HostMeterTest, ALongJobHangsOnlyAfterTwiceItsUsualTime) {
-  RunJob("j", 7'000, 0);
-  HangHandlers("", "Mail", /*has_free_thread=*/true);
-  EXPECT_FALSE(EndWindow().troubled());
-  EXPECT_EQ(EndWindow().keys().at(0).hung_micros(), 15'999'999U);
+TEST_F(HostMeterTest, MarksALongJobUnlessTheHostIsStuck) {
+  EndWindow();
+  for (const bool has_free_thread : {true, false}) {
+    type_.condition.OnHandlersSeen(
+        {{.running = {ActivationId(1), "Mail", raft::Time(0)}, .job = true},
+         {.running = {ActivationId(2), "Put", raft::Time(0)}}},
+        has_free_thread, &env_);
+    const top::HostReport report = EndWindow();
+    EXPECT_EQ(report.keys().at(1).method(), "Mail");
+    EXPECT_EQ(report.keys(1).caller_session(),
+              has_free_thread ? HostMeter::kMessages.ToWire() : 0);
+  }
 }
 
 TEST_F(HostMeterTest, OnlyRefusalsThatContinueAreLasting) {
@@ -137,7 +143,18 @@ TEST_F(HostMeterTest, OnlyRefusalsThatContinueAreLasting) {
   }
   EXPECT_EQ(EndWindow().refusals(), Report::BRIEF);
   type_.meter.NoteRefused({"k"}, "full", env_);
+  EXPECT_EQ(EndWindow().refusals(), Report::LASTING);  // It comes in bursts.
+  env_.now = env_.now + raft::Millis(11'000);
+  type_.meter.NoteRefused({"k"}, "full", env_);
   EXPECT_EQ(EndWindow().refusals(), Report::BRIEF);
+}
+
+TEST_F(HostMeterTest, TheLastOfManyCallersIsNotTheMainOne) {
+  for (int i = 0; i < 80; ++i) {
+    RunHandlers({"k", "Get", CallSource::Program(1 + i % 4)}, 1);
+  }
+  RunHandlers({"k", "Get", CallSource::Program(9)}, 20);
+  EXPECT_EQ(EndWindow().caller_session(), 0U);
 }
 
 TEST_F(HostMeterTest, ReportsFailuresItsAgeAndItsMainCaller) {

@@ -13,14 +13,18 @@ constexpr raft::Duration kFailureReportInterval = raft::Millis(5'000);
 constexpr raft::Duration kFailureReportPause = raft::Millis(1'000);
 // With these limits, a report stays below the 2 KiB that a node accepts.
 constexpr size_t kReportedTargetsMax = 3;
-constexpr size_t kExplainedBytesMax = 300;
+constexpr size_t kExplainedBytesMax = 240;
+constexpr raft::Duration kExplanationLifetime = raft::Millis(12'000);
+
+bool AnyFails(FailureReports::Meters meters, raft::Time now) {
+  return meters.servers->IsFailing(now) ||
+         (meters.actors != nullptr && meters.actors->IsFailing(now));
+}
 
 }  // namespace
 
 raft::Time FailureReports::Due(Meters meters, raft::Time now) const {
-  const bool failing =
-      meters.servers->IsFailing(now) ||
-      (meters.actors != nullptr && meters.actors->IsFailing(now));
+  const bool failing = AnyFails(meters, now);
   if (failing != failing_) return sent_ + kFailureReportPause;
   return failing ? sent_ + kFailureReportInterval : raft::Time::Never();
 }
@@ -32,7 +36,8 @@ std::string FailureReports::Take(Meters meters, const Client& client,
   if (meters.actors != nullptr) meters.actors->AddTo(now, &targets);
   CallMeter::KeepWorst(kReportedTargetsMax, &targets);
   sent_ = now;
-  failing_ = !targets.empty();
+  failing_ = AnyFails(meters, now);
+  if (now - explained_at_ > kExplanationLifetime) explained_.clear();
 
   top::CallerReport report;
   raft::Digest id;
@@ -51,7 +56,6 @@ std::string FailureReports::Take(Meters meters, const Client& client,
     }
     *report.add_failing() = std::move(calls);
   }
-  if (!failing_) explained_.clear();
   return report.SerializeAsString();
 }
 

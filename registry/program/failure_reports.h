@@ -24,12 +24,16 @@ class FailureReports {
   // Returns an encoded top::CallerReport. The last one of a series is empty.
   std::string Take(Meters meters, const Client& client, raft::Time now);
   // See FailureExplained.
-  void Explain(std::string text) { explained_ = std::move(text); }
+  void Explain(std::string text, raft::Time now) {
+    explained_ = std::move(text);
+    explained_at_ = now;
+  }
 
  private:
   raft::Time sent_;
   bool failing_ = false;  // according to the last report
   std::string explained_;
+  raft::Time explained_at_;
 };
 
 }  // namespace raregistry::registry

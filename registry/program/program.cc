@@ -458,7 +458,7 @@ void Program::OnEvent(StartMessage event, ProgramEffects* effects) {
 }
 
 void Program::OnEvent(FailureExplained event, ProgramEffects*) {
-  failure_reports_.Explain(std::move(event.text));
+  failure_reports_.Explain(std::move(event.text), now_);
 }
 
 FailureReports::Meters Program::CallMeters() const {

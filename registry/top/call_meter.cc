@@ -26,7 +26,7 @@ constexpr int64_t kPastCallsKept = 16;
 constexpr size_t kMeteredRegistriesMax = 32;
 constexpr size_t kOwnStreaksMax = 8;  // in one registry
 constexpr size_t kCausesMax = 3;
-constexpr size_t kCauseBytesMax = 256;
+constexpr size_t kCauseBytesMax = 240;
 
 // One more byte lets Ranking::Shortened mark the cut.
 std::string_view Bounded(std::string_view name) {
@@ -39,13 +39,23 @@ uint32_t Saturated(int64_t value) {
 
 }  // namespace
 
+bool CallMeter::Streak::HasGoodWindow(raft::Time now) const {
+  return now - window_begun >= kStreakWindow &&
+         4 * window.weight < window.calls;
+}
+
 bool CallMeter::Streak::IsOver(raft::Time now) const {
   return now - last_failure > kStreakMemory ||
-         (now - window_begun >= kStreakWindow &&
-          4 * window.weight < window.calls);
+         (!follows_bad && HasGoodWindow(now));
+}
+
+bool CallMeter::Streak::IsFailing(raft::Time now) const {
+  return lasts && now - last_failure < kFailingFor && !HasGoodWindow(now);
 }
 
 void CallMeter::Streak::EndWindow(raft::Time now) {
+  follows_bad = !HasGoodWindow(now);
+  lasts = lasts && follows_bad;
   const int64_t divisor = past.calls > kPastCallsKept ? 2 : 1;
   past = {past.calls / divisor + window.calls,
           past.failed / divisor + window.failed,
@@ -74,22 +84,22 @@ void CallMeter::Streak::AddCause(const Result& result) {
 // The current window must be bad too, or one late failure would revive a burst.
 bool CallMeter::Streak::KeepsFailing() const {
   return last_failure - begun >= kLastingAfter &&
-         past.failed + window.failed >= kFailuresMin &&
+         (follows_bad ? past.failed : 0) + window.failed >= kFailuresMin &&
          4 * window.weight >= window.calls &&
          3 * (past.weight + window.weight - kWeightOfChance) >=
              past.calls + window.calls;
 }
 
-CallMeter::Streak* CallMeter::Find(const Target& target, bool may_begin,
+CallMeter::Streak* CallMeter::Find(Table* table, std::string_view registry_name,
+                                   std::string_view name, bool may_begin,
                                    raft::Time now) {
-  auto registry = streaks_.find(Bounded(target.registry));
-  if (registry == streaks_.end()) {
-    if (!may_begin || streaks_.size() == kMeteredRegistriesMax) return nullptr;
-    registry = streaks_.emplace(Bounded(target.registry), Streaks()).first;
+  auto registry = table->find(Bounded(registry_name));
+  if (registry == table->end()) {
+    if (!may_begin || table->size() == kMeteredRegistriesMax) return nullptr;
+    registry = table->emplace(Bounded(registry_name), Streaks()).first;
   }
   Streaks& streaks = registry->second;
-  std::string_view name =
-      Bounded(target.method.empty() ? target.key : target.method);
+  name = Bounded(name);
   auto found = streaks.find(name);
   if (found != streaks.end()) return &found->second;
   if (!may_begin || streaks.size() >= kOwnStreaksMax) name = {};
@@ -102,11 +112,23 @@ CallMeter::Streak* CallMeter::Find(const Target& target, bool may_begin,
 void CallMeter::Count(const Target& target, const Result& result,
                       raft::Time now) {
   if (now >= sweep_at_) Sweep(now);
+  CountIn(&streaks_, target.method.empty() ? target.key : target.method, target,
+          result, now);
+  if (target.address.empty()) return;
+  // Hosts report their handlers' errors themselves.
+  CountIn(&of_hosts_, target.address, target,
+          result.of_application ? Result() : result, now);
+}
+
+void CallMeter::CountIn(Table* table, std::string_view name,
+                        const Target& target, const Result& result,
+                        raft::Time now) {
   const bool failed = result.error != Error::kOk;
-  Streak* streak = Find(target, failed, now);
-  if (streak != nullptr && streak->IsOver(now)) {
+  Streak* streak = Find(table, target.registry, name, failed, now);
+  if (streak != nullptr &&
+      (streak->HasGoodWindow(now) || streak->IsOver(now))) {
     Sweep(now);
-    streak = Find(target, failed, now);
+    streak = Find(table, target.registry, name, failed, now);
   }
   if (streak == nullptr) return;
   if (now - streak->window_begun >= kStreakWindow) streak->EndWindow(now);
@@ -126,40 +148,55 @@ void CallMeter::Count(const Target& target, const Result& result,
 void CallMeter::Sweep(raft::Time now) {
   sweep_at_ = now + kStreakWindow;
   failing_until_ = {};
-  for (auto& [registry, streaks] : streaks_) {
-    std::erase_if(streaks,
-                  [now](const auto& one) { return one.second.IsOver(now); });
-    for (const auto& [name, streak] : streaks) {
-      if (!streak.lasts) continue;
-      failing_until_ =
-          std::max(failing_until_, streak.last_failure + kFailingFor);
+  for (Table* table : {&streaks_, &of_hosts_}) {
+    for (auto& [registry, streaks] : *table) {
+      std::erase_if(streaks,
+                    [now](const auto& one) { return one.second.IsOver(now); });
+      for (const auto& [name, streak] : streaks) {
+        if (!streak.IsFailing(now)) continue;
+        failing_until_ =
+            std::max(failing_until_, streak.last_failure + kFailingFor);
+      }
     }
+    std::erase_if(*table, [](const auto& one) { return one.second.empty(); });
   }
-  std::erase_if(streaks_, [](const auto& one) { return one.second.empty(); });
 }
 
+top::FailingCalls CallMeter::Streak::Encode(raft::Time now) const {
+  top::FailingCalls out;
+  out.set_method(Ranking::Shortened(method));
+  out.set_key(Ranking::Shortened(key));
+  out.set_calls(Saturated(past.calls + window.calls));
+  out.set_failed(Saturated(past.failed + window.failed));
+  out.set_millis(
+      Saturated(((now - window_begun).value() + past_time.value()) / 1'000));
+  const Cause& cause = *std::ranges::max_element(causes, {}, &Cause::count);
+  out.set_error(static_cast<uint32_t>(cause.error));
+  out.set_error_text(cause.text);
+  return out;
+}
+
+// A host is listed only if no method shows its error already.
 void CallMeter::AddTo(raft::Time now,
                       std::vector<top::FailingCalls>* out) const {
-  for (const auto& [registry, streaks] : streaks_) {
-    for (const auto& [name, streak] : streaks) {
-      if (!streak.lasts || streak.IsOver(now) ||
-          now - streak.last_failure >= kFailingFor) {
-        continue;
+  for (const Table* table : {&streaks_, &of_hosts_}) {
+    for (const auto& [registry, streaks] : *table) {
+      for (const auto& [name, streak] : streaks) {
+        if (!streak.IsFailing(now)) continue;
+        top::FailingCalls calls = streak.Encode(now);
+        calls.set_registry(Ranking::Shortened(registry));
+        calls.set_several(name.empty() || table == &of_hosts_);
+        if (table == &of_hosts_) {
+          if (std::ranges::any_of(*out, [&](const top::FailingCalls& other) {
+                return other.registry() == calls.registry() &&
+                       other.error_text() == calls.error_text();
+              })) {
+            continue;
+          }
+          calls.set_address(Ranking::Shortened(name));
+        }
+        out->push_back(std::move(calls));
       }
-      top::FailingCalls& added = out->emplace_back();
-      added.set_registry(Ranking::Shortened(registry));
-      added.set_method(Ranking::Shortened(streak.method));
-      added.set_key(Ranking::Shortened(streak.key));
-      added.set_several(name.empty());
-      added.set_calls(Saturated(streak.past.calls + streak.window.calls));
-      added.set_failed(Saturated(streak.past.failed + streak.window.failed));
-      added.set_millis(Saturated(
-          ((now - streak.window_begun).value() + streak.past_time.value()) /
-          1'000));
-      const Cause& cause =
-          *std::ranges::max_element(streak.causes, {}, &Cause::count);
-      added.set_error(static_cast<uint32_t>(cause.error));
-      added.set_error_text(cause.text);
     }
   }
 }

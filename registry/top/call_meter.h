@@ -27,6 +27,9 @@ class CallMeter {
     std::string_view registry;
     std::string_view key;
     std::string_view method = {};  // empty for a server
+    // Of an actor's host. Its calls are judged too, because one bad host of
+    // many fails few of a method's calls.
+    std::string_view address = {};
   };
   struct Result {
     Error error = Error::kOk;
@@ -37,7 +40,7 @@ class CallMeter {
   };
 
   bool Needs(Error error) const {
-    return error != Error::kOk || !streaks_.empty();
+    return error != Error::kOk || !streaks_.empty() || !of_hosts_.empty();
   }
   void Note(const Target& target, const Result& result, raft::Time now) {
     if (Needs(result.error)) Count(target, result, now);
@@ -60,7 +63,8 @@ class CallMeter {
     std::string text;
     int64_t count = 0;
   };
-  // Lasts from a failure until a window in which few calls have failed.
+  // Lasts from a failure until a good window, in which few calls have failed.
+  // After a bad window it takes two, because trouble may come in bursts.
   struct Streak {
     raft::Time begun;
     raft::Time last_failure;
@@ -68,25 +72,35 @@ class CallMeter {
     Counts window = {};
     Counts past = {};  // the earlier windows; older ones count less
     raft::Duration past_time = {};
+    bool follows_bad = false;  // the previous window
     bool lasts = false;
     std::string key = {};  // of the last failure
     std::string method = {};
     std::vector<Cause> causes = {};
 
+    bool HasGoodWindow(raft::Time now) const;
     bool IsOver(raft::Time now) const;
+    bool IsFailing(raft::Time now) const;
     void EndWindow(raft::Time now);
     void AddCause(const Result& result);
     bool KeepsFailing() const;
+    top::FailingCalls Encode(raft::Time now) const;
   };
-  // By method or key. The empty name stands for all that found no room.
+  // By method, key or address. The empty name stands for all that found no
+  // room.
   using Streaks = std::map<std::string, Streak, std::less<>>;
+  using Table = std::map<std::string, Streaks, std::less<>>;  // by registry
 
   void Count(const Target& target, const Result& result, raft::Time now);
+  void CountIn(Table* table, std::string_view name, const Target& target,
+               const Result& result, raft::Time now);
   // Returns null if there is no streak, and none may or can begin.
-  Streak* Find(const Target& target, bool may_begin, raft::Time now);
+  static Streak* Find(Table* table, std::string_view registry_name,
+                      std::string_view name, bool may_begin, raft::Time now);
   void Sweep(raft::Time now);
 
-  std::map<std::string, Streaks, std::less<>> streaks_;  // by registry
+  Table streaks_;
+  Table of_hosts_;
   raft::Time sweep_at_;
   raft::Time failing_until_;
 };

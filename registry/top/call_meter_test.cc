@@ -43,11 +43,29 @@ TEST_F(CallMeterTest, OccasionalErrorsAndShortOutagesAreHealthy) {
   EXPECT_FALSE(Call(60, 30, kThrew));
   EXPECT_FALSE(Call(60, 5, kLate));
   for (int restart = 0; restart < 5; ++restart) {
-    EXPECT_FALSE(Call(10, 0, kLate));
+    EXPECT_FALSE(Call(15, 0, kLate));
     EXPECT_FALSE(Call(6, 100, kLate));
   }
   EXPECT_FALSE(Call(20, 0, kLate));
   EXPECT_FALSE(meter.Needs(Error::kOk));
+}
+
+TEST_F(CallMeterTest, RepeatedBurstsKeepFailing) {
+  EXPECT_FALSE(Call(6, 100, kThrew));
+  for (int burst = 0; burst < 5; ++burst) {
+    Call(5, 0, kThrew);
+    EXPECT_TRUE(Call(6, 100, kThrew));
+  }
+}
+
+TEST_F(CallMeterTest, FindsOneUnreachableHostOfMany) {
+  for (int i = 0; i < 1'000; ++i) {
+    Pass(10);
+    meter.Note({"carts", "k", "Put", "h:" + std::to_string(i % 50)},
+               i % 50 == 7 ? kLate : CallMeter::Result(), now);
+  }
+  ASSERT_EQ(Failing().size(), 1U);
+  EXPECT_EQ(Failing()[0].address(), "h:7");
 }
 
 TEST_F(CallMeterTest, OneLateFailureDoesNotReviveABurst) {

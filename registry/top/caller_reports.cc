@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "registry/top/ranking.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -11,8 +13,8 @@ constexpr raft::Duration kCallerReportLifetime = raft::Millis(12'000);
 constexpr size_t kCallerReportBytesMax = 2 << 10;
 constexpr int kCallerTargetsMax = 8;
 
-// A denied caller must be heard, but it may be anybody. It therefore cannot put
-// text of its own before an operator.
+// A denied caller must be heard, but it may be anybody, so its texts are
+// dropped. A shortened name may miss a permission that the caller does have.
 top::FailingCalls DenialOf(const top::FailingCalls& calls,
                            const StateMachine& state) {
   top::FailingCalls denial;
@@ -23,7 +25,10 @@ top::FailingCalls DenialOf(const top::FailingCalls& calls,
   denial.set_calls(calls.calls());
   denial.set_failed(calls.failed());
   denial.set_millis(calls.millis());
-  denial.set_error(static_cast<uint32_t>(Error::kPermissionDenied));
+  const bool shortened = std::max(calls.registry().size(), calls.key().size()) >
+                         Ranking::kTextBytesMax;
+  denial.set_error(shortened ? calls.error()
+                             : static_cast<uint32_t>(Error::kPermissionDenied));
   return denial;
 }
 

@@ -41,7 +41,9 @@ bool DelaysWork(const top::KeyLoad& key) {
 
 // A host of release 1.6 does not say whether messages wait.
 bool IsHarmlessJob(const KeyView& one) {
-  return one.host->report().uptime_micros() > 0 &&
+  constexpr uint64_t kJobMicrosMax = 300'000'000;
+  return one.key->hung_micros() < kJobMicrosMax &&
+         one.host->report().uptime_micros() > 0 &&
          CallSource::FromWire(one.key->caller_session()).kind ==
              CallSource::Kind::kMessages &&
          !DelaysWork(*one.key);
@@ -117,8 +119,10 @@ void ClusterView::Rank() {
   });
   failures = MergeFailures(reports, hosts);
   std::ranges::stable_sort(keys, std::greater(), [](const KeyView& one) {
-    const uint64_t delay = IsHarmlessJob(one) ? 0 : one.key->handler_micros();
-    return std::tuple(one.key->hung_micros(), delay / kDelayingHandlerMicros,
+    const top::KeyLoad& delays =
+        IsHarmlessJob(one) ? top::KeyLoad::default_instance() : *one.key;
+    return std::tuple(delays.hung_micros(),
+                      delays.handler_micros() / kDelayingHandlerMicros,
                       Rate(one.key->calls_per_second()));
   });
   std::ranges::stable_sort(clients, std::greater(), [](const ClientView& one) {

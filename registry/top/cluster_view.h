@@ -56,7 +56,7 @@ struct KeyView {
 };
 // Whether calls or messages wait long for the key.
 bool DelaysWork(const top::KeyLoad& key);
-// Whether the key runs messages while no work waits. They may take any time.
+// Whether the key runs messages while no work waits. They may take minutes.
 bool IsHarmlessJob(const KeyView& one);
 
 struct ClientView {

@@ -10,10 +10,6 @@
 namespace raregistry::registry {
 namespace {
 
-bool HasError(const top::FailingCalls& calls, Error error) {
-  return calls.error() == static_cast<uint32_t>(error);
-}
-
 // Some details are single words, which only the libraries put into sentences.
 std::string ErrorTextOf(const top::FailingCalls& calls) {
   const std::string& text = calls.error_text();
@@ -37,6 +33,7 @@ FailureView ViewOfFailure(const top::FailingCalls& calls,
     target += calls.method().empty() ? "/" + calls.key()
                                      : " (" + calls.method() + ")";
   }
+  if (!calls.address().empty()) target += " at " + calls.address();
   const uint64_t rate =
       (uint64_t{calls.failed()} * 1'000 + calls.millis() / 2) /
       std::max<uint32_t>(calls.millis(), 1);
@@ -77,6 +74,10 @@ std::vector<FailureView> MergeFailures(
   }
   std::ranges::stable_sort(failures, std::greater(), &FailureView::rate);
   return failures;
+}
+
+bool HasError(const top::FailingCalls& calls, Error error) {
+  return calls.error() == static_cast<uint32_t>(error);
 }
 
 std::string ErrorNameOf(const top::FailingCalls& calls) {

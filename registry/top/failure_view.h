@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "raregistry/registry/top/top.pb.h"
+#include "registry/protocol/error.h"
 
 namespace raregistry::registry {
 
@@ -16,7 +17,7 @@ struct FailureView {
   const top::CallerReport* caller = nullptr;  // null if `host` reports this
   const top::Host* host = nullptr;
   std::string registry;
-  std::string target;  // "TYPE (METHOD)", "REGISTRY/KEY", or the registry
+  std::string target;  // such as "TYPE (METHOD)" or "REGISTRY/KEY"
   std::string error;
   uint64_t rate = 0;  // Failures per second, at least 1.
 };
@@ -26,6 +27,7 @@ std::vector<FailureView> MergeFailures(
     const std::vector<const top::NodeReport*>& nodes,
     const std::vector<const top::Host*>& hosts);
 
+bool HasError(const top::FailingCalls& calls, Error error);
 // The error's code, such as "unavailable".
 std::string ErrorNameOf(const top::FailingCalls& calls);
 

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "registry/protocol/error.h"
 #include "registry/top/checks.h"
 #include "registry/top/figures_text.h"
 
@@ -25,11 +26,9 @@ bool WaitsOnlyForAThread(const top::HostReport& host, const top::KeyLoad& key) {
   });
 }
 
-bool IsSlow(const KeyView& one) {
-  const top::KeyLoad& key = *one.key;
-  return !IsHarmlessJob(one) &&
-         key.handler_micros() >=
-             (DelaysWork(key) ? kDelayingHandlerMicros : kSlowMicros);
+bool IsSlow(const top::KeyLoad& key) {
+  return key.handler_micros() >=
+         (DelaysWork(key) ? kDelayingHandlerMicros : kSlowMicros);
 }
 
 bool KeepsRefusing(const top::HostReport& report) {
@@ -49,10 +48,11 @@ void CheckHandlers(const ClusterView& view, Findings* found) {
   std::map<Method, size_t> counts;
   std::vector<KeyView> worst;
   for (const KeyView& one : view.keys) {
+    if (IsHarmlessJob(one)) continue;
     if (one.key->hung_micros() > 0) {
       found->Add(Condition::kHungHandler, HandlerText(view, one),
                  " has not returned for ", TopTimeText(one.key->hung_micros()));
-    } else if (IsSlow(one) &&
+    } else if (IsSlow(*one.key) &&
                ++counts[{one.host->type(), one.key->method()}] == 1) {
       worst.push_back(one);
     }
@@ -190,12 +190,18 @@ void CheckHosts(const ClusterView& view, Findings* found) {
   }
   CheckHandlers(view, found);
   for (const top::Host* host : view.hosts) CheckHost(view, *host, found);
-  std::map<std::string, std::vector<const FailureView*>> by_registry;
+  // A denied program must not hide the error that the others get.
+  const auto group = [](const FailureView& one) {
+    return std::pair(one.registry,
+                     HasError(*one.calls, Error::kPermissionDenied));
+  };
+  std::map<std::pair<std::string, bool>, std::vector<const FailureView*>>
+      groups;
   for (const FailureView& one : view.failures) {
-    by_registry[one.registry].push_back(&one);
+    groups[group(one)].push_back(&one);
   }
   for (const FailureView& one : view.failures) {
-    const std::vector<const FailureView*>& all = by_registry[one.registry];
+    const std::vector<const FailureView*>& all = groups[group(one)];
     if (all.front() == &one) CheckFailures(view, all, found);
   }
 }
@@ -213,11 +219,11 @@ bool WorksForCallers(const ClusterView& view, const top::ClientLoad& client) {
 
 std::string HostLoadText(const ClusterView& view, const top::ClientLoad& client,
                          uint64_t rate) {
-  return absl::StrCat(
-      "Work for ",
-      view.Named("", MainCallerOf(HostsOf(view, client)), "several callers"),
-      " makes ", view.Named("the host ", client.name(), "a host"), " send ",
-      rate, " requests/s");
+  const std::string caller = MainCallerOf(HostsOf(view, client));
+  return absl::StrCat(view.Named("Most calls come from ", caller,
+                                 "Calls come from many callers"),
+                      " to ", view.Named("the host ", client.name(), "a host"),
+                      ", which sends ", rate, " requests/s");
 }
 
 void NoteMainClient(const ClusterView& view, Findings* found) {

@@ -98,15 +98,37 @@ TEST_F(HostChecksTest, SlowJobsMatterOnlyIfWorkWaits) {
       "is slow for other keys too; messages wait 9s.");
 }
 
+TEST_F(HostChecksTest, AJobHangsIfMessagesWaitOrAfterFiveMinutes) {
+  load->set_uptime_micros(1);
+  top::KeyLoad* job = AddJob("j1");
+  job->set_hung_micros(299'000'000);
+  Expect("");
+  EXPECT_TRUE(JsonHas(R"("keys":[{"type":"carts","key":"a17")"));
+  job->set_message_wait_micros(5'000'000);
+  EXPECT_TRUE(Warnings().starts_with("hung_handler"));
+  job->clear_message_wait_micros();
+  job->set_hung_micros(300'000'000);
+  EXPECT_TRUE(Warnings().starts_with("hung_handler"));
+}
+
+TEST_F(HostChecksTest, ADeniedProgramDoesNotHideTheErrorOfOthers) {
+  AddCaller(0, 1, "cut off");
+  top::FailingCalls* denied = AddCaller(0, 2, "")->mutable_failing(0);
+  Fail(denied, Error::kPermissionDenied, "");
+  denied->set_millis(100);
+  ASSERT_EQ(Summary().warnings.size(), 2U);
+  EXPECT_TRUE(Warnings().ends_with("unavailable: cut off."));
+}
+
 TEST_F(HostChecksTest, AHostsLoadIsThatOfItsMainCaller) {
   client->set_name(host->name());
   load->set_calls_per_second(40'000);
   // A host of release 1.6 names only the callers of its keys.
-  EXPECT_TRUE(JsonHas("Work for shop@h4 makes the host bank@h1 send 49000"));
+  EXPECT_TRUE(JsonHas("from shop@h4 to the host bank@h1, which sends 49000"));
   load->set_uptime_micros(1);
-  EXPECT_TRUE(JsonHas("Work for several callers makes the host"));
+  EXPECT_TRUE(JsonHas("from many callers to the host"));
   load->set_caller("cron@h5");
-  EXPECT_TRUE(JsonHas("Work for cron@h5 makes the host"));
+  EXPECT_TRUE(JsonHas("Most calls come from cron@h5 to the host"));
 }
 
 TEST_F(HostChecksTest, HostlessTypesAreReadableByBothReleases) {

@@ -85,6 +85,33 @@ std::string PlaceholderOf(const StateMachine& state, const std::string& name) {
       (hosts != Revision() ? hosts : state.TypeOf(name)).value());
 }
 
+// How long messages have waited for a running actor, or for a free thread.
+raft::Duration WaitBehind(const StateMachine& state, const std::string& name,
+                          const std::string& key, ClusterTime now) {
+  constexpr int kVisitsMax = 16;
+  const MessageStore& messages = state.messages();
+  const Revision type = state.TypeOf(name);
+  if (!messages.Has(type)) return {};
+  std::vector<ClusterTime> due;
+  int visits = 0;
+  messages.ForEachAfter(
+      type, {.key = key},
+      [&](const std::string& owner, const ActorMessage& message) {
+        if (owner != key) return false;
+        if (message.IsDue(now)) due.push_back(message.waits_since());
+        return ++visits < kVisitsMax;
+      });
+  std::ranges::sort(due);
+  // The oldest is the one that runs.
+  ClusterTime since = due.size() > 1 ? std::min(due[1], now) : now;
+  for (const auto line : {MessageStore::kImmediate, MessageStore::kTimed}) {
+    const MessageStore::Actors& waiting = messages.ActorsIn(type, line);
+    if (waiting.empty()) continue;
+    since = std::min(since, waiting.begin()->second.first->waits_since());
+  }
+  return now - since;
+}
+
 top::Host* ListHost(const StateMachine& state, const std::string& type,
                     uint64_t session, top::NodeReport* out) {
   top::Host* host = out->add_hosts();
@@ -157,7 +184,7 @@ void HostReports::Expire(const StateMachine& state, raft::Time now) {
 }
 
 void HostReports::AddTo(const StateMachine& state, raft::Time now,
-                        top::NodeReport* out) const {
+                        top::NodeReport* out, ClusterTime cluster_time) const {
   std::vector<const Entry*> order;
   order.reserve(reports_.size());
   for (const auto& [key, entry] : reports_) order.push_back(&entry);
@@ -175,6 +202,9 @@ void HostReports::AddTo(const StateMachine& state, raft::Time now,
     if (bytes > kListedBytesMax / 2) report.clear_keys();
     for (top::KeyLoad& key : *report.mutable_keys()) {
       key.set_caller(NameOfCaller(state, key.caller_session()));
+      if (key.hung_micros() == 0) continue;
+      key.set_message_wait_micros(
+          WaitBehind(state, report.type(), key.key(), cluster_time).value());
     }
     report.set_caller(NameOfCaller(state, report.caller_session()));
     bytes += host->ByteSizeLong();

@@ -29,8 +29,8 @@ class HostReports {
   // Forgets reports after three intervals, or when their session has ended.
   void Expire(const StateMachine& state, raft::Time now);
   // Lists the hosts with reports, and then the other registered hosts.
-  void AddTo(const StateMachine& state, raft::Time now,
-             top::NodeReport* out) const;
+  void AddTo(const StateMachine& state, raft::Time now, top::NodeReport* out,
+             ClusterTime cluster_time = {}) const;
   size_t size() const { return reports_.size(); }
 
  private:

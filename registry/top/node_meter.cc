@@ -256,7 +256,7 @@ class WindowedMeter final : public NodeMeter {
     restarts_.AddTo(now_, &out);
     programs_.AddTo(now_, &out);
     queues_.AddTo(node_.state(), now_, &out);
-    hosts_.AddTo(node_.state(), now_, &out);
+    hosts_.AddTo(node_.state(), now_, &out, node_.cluster_time());
     callers_.AddTo(now_, &out);
     hostless_.AddTo(node_, &out);
     AddMemory(node_, &out);

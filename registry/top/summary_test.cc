@@ -99,8 +99,8 @@ TEST_F(TopSummaryTest, AHostIsNotBlamedForItsCallers) {
   load->set_calls_per_second(40'000);
   Expect(
       "overloaded: n1 refuses 70 requests/s because of its load or an "
-      "account's quota. Work for shop@h4 makes the host bank@h1 send 49000 "
-      "requests/s.");
+      "account's quota. Most calls come from shop@h4 to the host bank@h1, "
+      "which sends 49000 requests/s.");
 }
 
 TEST_F(TopSummaryTest, HttpFloodThroughAnotherNode) {

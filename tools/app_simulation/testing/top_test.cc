@@ -340,6 +340,19 @@ TEST(TopTest, ADeploySlowJobsAndOccasionalErrorsAreHealthy) {
   });
 }
 
+TEST(TopTest, ALongJobIsHealthyUntilAMessageWaitsForIt) {
+  RunDrill({}, [](Drill& drill) {
+    drill.Start("sender", [] {
+      Client cluster;
+      EXPECT_EQ(Actors(cluster, "accounts").Send("job", "update", "30000").code,
+                Code::kOk);
+    });
+    drill.ExpectQuietFor(seconds(15));
+    drill.program("sender").Restart();
+    drill.ExpectWarning("hung_handler", {"accounts/job"});
+  });
+}
+
 TEST(TopTest, OneRefusedCallIsHealthy) {
   RunDrill({}, [](Drill& drill) {
     drill.Start("small", [] { tools::HostVolatileActors("carts", 1); });
