@@ -6,6 +6,7 @@ _PACKAGES = {
     "actors": "tools/mutants/actors",
     "checkers": "tools/mutants",
     "http": "tools/mutants/names",
+    "incidents": "tools/mutants/actors",
     "library": "tools/mutants/library",
     "messages": "tools/mutants/actors",
     "mixed": "tools/mutants/names",
@@ -587,6 +588,11 @@ BUGS = [
     _bug("neighbors/turns_in_arrival_order",
          {"": "//registry/actors:batches.cc", "-queues": "//registry/actors:call_queues.cc"},
          "neighbor_keeps_calls"),
+
+    # The warnings of `registryctl top`.
+    _bug("incidents/successes_prolong_failures", "//registry/top:call_meter.cc", "warnings_end"),
+    _bug("incidents/thrown_errors_weigh_nothing", "//registry/top:call_meter.cc",
+         "failures_are_diagnosed"),
 
     # The threads of the client library.
     _bug("library/busy_thread_counts_as_free", "//net/library:threads.cc", test = "ASlowServer"),
