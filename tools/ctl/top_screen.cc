@@ -207,8 +207,8 @@ class ScreenLayout {
   }
 
   static size_t RankOfFinding(Severity severity, size_t place) {
-    if (place > 0)
-      return place == 1 ? kSecondFindingRank : kFurtherRank + place;
+    if (place == 1) return kSecondFindingRank;
+    if (place > 1) return kFurtherRank + place;
     if (severity == Severity::kNotice) return kFirstNoticeRank;
     return severity == Severity::kCritical ? kFirstCriticalRank
                                            : kFirstWarningRank;
