@@ -10,8 +10,9 @@
 namespace raregistry::registry {
 
 // Whether the viewer asked another node to relay its request to the member.
-// kDeclined means that the other node could not do so.
-enum class RelayOutcome : uint8_t { kNone, kRelayed, kDeclined };
+// kDeclined means that the other node could not do so. kBlocked is like
+// kRelayed, but the viewer is on the cluster's network and needs no tunnel.
+enum class RelayOutcome : uint8_t { kNone, kRelayed, kDeclined, kBlocked };
 
 struct MemberReport {
   MemberStatus member;

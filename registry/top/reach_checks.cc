@@ -34,6 +34,10 @@ void CheckReach(const ClusterView& view, Findings* found) {
     if (node.member->relay == RelayOutcome::kRelayed)
       relayed.push_back(node.name);
     if (IsOutOfReach(view, node)) unseen.push_back(node.name);
+    if (node.member->relay != RelayOutcome::kBlocked) continue;
+    found->Add(Condition::kUnreachable, node.name, " does not respond",
+               view.Named(" at ", node.member->member.client_address),
+               ", although it responds through another member");
   }
   if (!relayed.empty()) {
     found->Add(Condition::kRelayed, "This machine got no direct response from ",

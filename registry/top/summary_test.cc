@@ -241,6 +241,8 @@ TEST_F(TopSummaryTest, TheFreshestReportOfAHostWins) {
 }
 
 TEST_F(TopSummaryTest, AMemberBehindATunnelIsUnreachableOnlyIfOthersMissIt) {
+  members[1].relay = RelayOutcome::kBlocked;
+  EXPECT_TRUE(Warnings().starts_with("unreachable: n2 does not respond at"));
   members[1].relay = RelayOutcome::kRelayed;
   members[2] = {.member = members[2].member, .relay = RelayOutcome::kDeclined};
   const std::string unreachable =

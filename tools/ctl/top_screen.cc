@@ -306,10 +306,13 @@ class ScreenLayout {
     }
     std::vector<std::string> items;
     for (const auto& [noun, hidden, all] : counts) {
-      if (hidden == 0) continue;
       const bool capped = tables_.contains(noun) && tables_.at(noun)->capped;
-      items.push_back(
-          absl::StrCat(hidden, " of ", all, capped ? "+ " : " ", noun));
+      if (hidden > 0) {
+        items.push_back(
+            absl::StrCat(hidden, " of ", all, capped ? "+ " : " ", noun));
+      } else if (capped) {
+        items.push_back("any further " + noun);
+      }
     }
     for (const std::string& header : dropped_) items.push_back(header);
     if (items.empty()) return {};

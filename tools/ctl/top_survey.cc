@@ -1,5 +1,7 @@
 #include "tools/ctl/top_survey.h"
 
+#include <netdb.h>
+
 #include <algorithm>
 #include <map>
 #include <set>
@@ -9,10 +11,30 @@
 #include "absl/strings/str_join.h"
 #include "net/client.h"
 #include "net/own_identity.h"
+#include "net/runtime/address.h"
 #include "net/runtime/event_loop.h"
 #include "registry/top/cluster_comparison.h"
 
 namespace raregistry::tools::registryctl {
+namespace {
+
+// A tunnel may begin at a member's own address, or under a member's own name.
+bool LeadsToThisMachine(const std::string& endpoint) {
+  const auto address = net::ParseAddress(endpoint);
+  if (!address.ok()) return false;
+  if (net::IsLoopback(address->host)) return true;
+  addrinfo* found = nullptr;
+  if (getaddrinfo(address->host.c_str(), nullptr, nullptr, &found) != 0) {
+    return false;
+  }
+  char host[NI_MAXHOST] = "";
+  getnameinfo(found->ai_addr, found->ai_addrlen, host, sizeof(host), nullptr, 0,
+              NI_NUMERICHOST);
+  freeaddrinfo(found);
+  return net::IsLoopback(host);
+}
+
+}  // namespace
 
 // Asks each member once.
 class TopSurvey::Round {
@@ -49,15 +71,23 @@ class TopSurvey::Round {
   }
 
   registry::TopSummary Summarize() {
+    using registry::RelayOutcome;
+    const auto denies = [this](const registry::MemberStatus& member) {
+      return denied_.contains(member.client_address);
+    };
+    // Behind a tunnel, one node's denial is all that the viewer learns.
+    const bool all_deny = relay_.empty() && !denied_.empty() &&
+                          std::ranges::none_of(survey_.members_, denies);
     std::vector<registry::MemberReport> reports;
     for (const registry::MemberStatus& member : survey_.members_) {
       registry::MemberReport& report =
           reports.emplace_back(std::move(reports_[member.node]));
       report.member = member;
-      // Behind a tunnel, one node's denial is all that the viewer learns.
-      const bool denied = denied_.contains(member.client_address) ||
-                          (relay_.empty() && !denied_.empty());
-      report.denied = !report.status && (report.denied || denied);
+      report.denied =
+          !report.status && (report.denied || denies(member) || all_deny);
+      if (report.relay == RelayOutcome::kNone || !IsInside()) continue;
+      report.relay =
+          report.status ? RelayOutcome::kBlocked : RelayOutcome::kNone;
     }
     return registry::SummarizeTop(reports, heard_, successor_.has_value());
   }
@@ -141,8 +171,10 @@ class TopSurvey::Round {
     relay_at_ = std::min(relay_at_, net::Now() + head_start_);
     direct_.insert(status->node);
     for (const registry::MemberStatus& member : status->members) {
-      dials_members_ |= member.node == status->node &&
-                        member.client_address == response.endpoint;
+      if (member.node == status->node &&
+          member.client_address == response.endpoint) {
+        own_address_ = response.endpoint;
+      }
     }
     Keep(*status, registry::RelayOutcome::kNone);
   }
@@ -172,11 +204,7 @@ class TopSurvey::Round {
   }
 
   void AskRelay() {
-    // This machine is on the cluster's network. A member that it cannot reach
-    // is lost to the clients too, and a relay would hide that.
-    const bool inside =
-        dials_members_ && 2 * direct_.size() > survey_.members_.size();
-    if (inside || relay_.empty()) return;
+    if (relay_.empty()) return;
     for (const registry::MemberStatus& member : survey_.members_) {
       if (HasStatus(member) || !relayed_.insert(member.node).second) continue;
       Send(relay_, member.node,
@@ -188,10 +216,21 @@ class TopSurvey::Round {
     const auto report = reports_.find(member.node);
     return report != reports_.end() && report->second.status.has_value();
   }
-  bool IsComplete() const {
+  // Whether this machine is on the cluster's network. A member that it cannot
+  // reach is then lost to the clients too, and a relay must not hide that.
+  bool IsInside() {
+    if (own_address_.empty()) return false;
+    if (2 * direct_.size() > survey_.members_.size()) return true;
+    if (!local_.has_value()) local_ = LeadsToThisMachine(own_address_);
+    return !*local_;
+  }
+
+  // Inside, even a member whose report was relayed gets its whole timeout.
+  bool IsComplete() {
     return awaited_.empty() &&
            std::ranges::all_of(survey_.members_, [this](const auto& member) {
-             return HasStatus(member);
+             return HasStatus(member) &&
+                    (direct_.contains(member.node) || !IsInside());
            });
   }
 
@@ -207,8 +246,9 @@ class TopSurvey::Round {
   std::map<raft::NodeId, registry::MemberReport> reports_;
   raft::Index newest_;
   std::set<raft::NodeId> direct_;
-  bool dials_members_ = false;  // A member has responded at its own address.
-  std::string relay_;           // the endpoint of a member that has responded
+  std::string own_address_;    // at which a member has responded, if any
+  std::optional<bool> local_;  // whether that address leads to this machine
+  std::string relay_;          // the endpoint of a member that has responded
   raft::Time relay_at_ = raft::Time::Never();
   std::set<raft::NodeId> relayed_;
   // Another cluster with the same token, at a given endpoint.
