@@ -209,7 +209,8 @@ class NodeChecks {
     const int64_t left = upkeep.certificate_seconds_left();
     if (left != 0) {
       found_.Add(
-          kCertificateExpiry, "A certificate of ", node.name,
+          kCertificateExpiry, node.name,
+          " needs a new certificate or authority; the first one",
           left < 0 ? " has expired"
                    : " expires in " +
                          TopTimeText(static_cast<uint64_t>(left) * 1'000'000));

@@ -181,8 +181,10 @@ TEST_F(NodeChecksTest, CertificatesAndRejectedFiles) {
   Upkeep(1).set_certificate_seconds_left(-1);
   Upkeep(2).set_files_rejected(true);
   Expect(
-      "certificate_expiry: A certificate of n1 expires in 3d."
-      "certificate_expiry: A certificate of n2 has expired."
+      "certificate_expiry: n1 needs a new certificate or authority; the first "
+      "one expires in 3d."
+      "certificate_expiry: n2 needs a new certificate or authority; the first "
+      "one has expired."
       "files_rejected: n3 has rejected its new configuration or certificates.");
 }
 

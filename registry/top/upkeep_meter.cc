@@ -56,6 +56,22 @@ const ActorMessage* FindStuckMessage(const MessageStore& store, Revision type) {
   return stuck ? worst : nullptr;
 }
 
+raft::Duration WaitBehindDelivery(const MessageStore& store, Revision type,
+                                  const MessageStore::Waiting& actor,
+                                  ClusterTime now) {
+  constexpr int kVisitsMax = 16;
+  raft::Duration longest = {};
+  int visits = 0;
+  store.ForEachAfter(type, {*actor.key, actor.first->id},
+                     [&](const std::string& key, const ActorMessage& next) {
+                       if (key != *actor.key) return false;
+                       if (next.IsDue(now))
+                         longest = std::max(longest, now - next.waits_since());
+                       return ++visits < kVisitsMax;
+                     });
+  return longest;
+}
+
 // Unlike in MessageTotals, a job that runs and delays no other does not count.
 raft::Duration LongestMessageWait(const MessageStore& store, Revision type,
                                   ClusterTime now) {
@@ -65,17 +81,10 @@ raft::Duration LongestMessageWait(const MessageStore& store, Revision type,
     for (const auto& [position, actor] :
          store.ActorsIn(type, static_cast<MessageStore::Line>(line))) {
       if (++examined > kActorsExaminedPerEnd) break;
-      const ActorMessage* waiting = actor.first;
-      if (line == MessageStore::kTaken &&
-          store.BytesInQueueOf(type, *actor.key, *waiting) <=
-              MessageStore::BytesOf(*actor.key, *waiting)) {
-        waiting = store.First(type, *actor.key, MessageStore::kImmediate);
-        if (waiting == nullptr)
-          waiting = store.First(type, *actor.key, MessageStore::kTimed);
-      }
-      if (waiting != nullptr) {
-        longest = std::max(longest, now - waiting->waits_since());
-      }
+      longest =
+          std::max(longest, line == MessageStore::kTaken
+                                ? WaitBehindDelivery(store, type, actor, now)
+                                : now - actor.first->waits_since());
     }
   }
   return longest;

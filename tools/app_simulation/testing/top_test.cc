@@ -415,6 +415,23 @@ TEST(TopTest, NamesAMessageThatKeepsFailing) {
   });
 }
 
+TEST(TopTest, CountsTheWaitBehindALongJobButNotTheJob) {
+  RunDrill({}, [](Drill& drill) {
+    drill.program("teller").Stop();
+    drill.Start("sender", [] {
+      StopSignals stop;
+      Client cluster;
+      const Actors accounts(cluster, "accounts");
+      EXPECT_EQ(accounts.Send("elm", "update", "320000").code, Code::kOk);
+      sleep_for(seconds(10));
+      EXPECT_EQ(accounts.Send("elm", "update", "0").code, Code::kOk);
+    });
+    sleep_for(seconds(305));
+    EXPECT_FALSE(Contains(drill.Top(), "messages_waiting"));
+    drill.ExpectWarning("messages_waiting", {"accounts"});
+  });
+}
+
 TEST(TopTest, ShowsALostMajority) {
   RunDrill({}, [](Drill& drill) {
     drill.program(drill.leader()).Kill();
