@@ -441,7 +441,7 @@ void ActorHosting::OnHandlersSeen(const HandlersSeen& seen, Env* env) {
     handlers.push_back(
         {one, actor->key, batches_.status(actor->id).started,
          actor->phase == Activation::Phase::kStopping,
-         deliveries_.IsRunning(*actor) && !calls_.HasQueued(actor->id)});
+         deliveries_.IsRunning(*actor) && !calls_.HasQueuedCall(actor->id)});
   }
   type.condition.OnHandlersSeen(handlers, seen.has_free_thread, env);
   for (const ActivationId id : batches_.OnHandlersSeen(type, seen, env->now)) {

@@ -114,6 +114,13 @@ void CallQueues::Remove(ActivationId id) {
   calls_of_.erase(found);
 }
 
+bool CallQueues::HasQueuedCall(ActivationId id) {
+  return HasQueued(id) &&
+         std::ranges::any_of(Of(id).queue, [](const Request& one) {
+           return one.ticket.connection != Env::kOwnConnection;
+         });
+}
+
 bool CallQueues::HasQueued(ActivationId id) const {
   const auto found = calls_of_.find(id.value());
   return found != calls_of_.end() && !found->second.queue.empty();

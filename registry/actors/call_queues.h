@@ -33,6 +33,8 @@ class CallQueues {
   // Forgets an actor that has no calls.
   void Remove(ActivationId id);
   bool HasQueued(ActivationId id) const;
+  // Like HasQueued, but ignores the reads of subscriptions.
+  bool HasQueuedCall(ActivationId id);
   // Returns nullopt if no call is queued.
   std::optional<WaitingCall> Peek(ActivationId id);
 

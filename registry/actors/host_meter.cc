@@ -29,7 +29,8 @@ constexpr size_t kFailingRowsMax = 1;
 constexpr raft::Duration kTroubleMessageWait = raft::Millis(5'000);
 // One call is refused repeatedly until its timeout, which is 5 s by default.
 constexpr raft::Duration kLastingRefusals = raft::Millis(6'000);
-constexpr uint64_t kLastingRefusalsMin = 3;
+constexpr uint64_t kLastingRefusalsMin = 10;
+constexpr raft::Duration kRepeatedRefusal = raft::Millis(2'500);
 constexpr raft::Duration kRefusalGapMax = raft::Millis(15'000);
 
 // Dividing by a power of two is exact, and so the same on every machine.
@@ -204,7 +205,14 @@ void HostMeter::NoteRefused(const Call& call, std::string_view cause,
   ++calls_;
   ++refused_;
   if (env.now - last_refusal_ > kRefusalGapMax) series_ = 0;
-  if (series_++ == 0) first_refusal_ = env.now;
+  if (series_ == 0) first_refusal_ = env.now;
+  // An activation has no caller, and one call retries it many times.
+  if (series_ == 0 || call.caller != CallSource() || call.key != counted_key_ ||
+      env.now - counted_at_ >= kRepeatedRefusal) {
+    ++series_;
+    counted_key_ = call.key;
+    counted_at_ = env.now;
+  }
   last_refusal_ = env.now;
   busy_.Add(call.key, 1, call.method, call.caller.ToWire());
   causes_.Add(cause.substr(0, cause.find(" (see ")));  // Advice would not fit.

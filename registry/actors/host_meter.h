@@ -66,7 +66,9 @@ class HostMeter {
   CallMeter failures_;
   raft::Time first_refusal_;  // of the latest series
   raft::Time last_refusal_;
-  uint64_t series_ = 0;  // its refusals
+  uint64_t series_ = 0;      // estimates its refused calls
+  std::string counted_key_;  // of the last of those
+  raft::Time counted_at_;
 
   // Of the last report.
   Route route_;

@@ -137,16 +137,20 @@ TEST_F(HostMeterTest, MarksALongJobUnlessTheHostIsStuck) {
 
 TEST_F(HostMeterTest, OnlyRefusalsThatContinueAreLasting) {
   using Report = top::HostReport;
+  const auto refuse = [&](const HostMeter::Call& call) {
+    for (int i = 0; i < 20; ++i) type_.meter.NoteRefused(call, "full", env_);
+    return EndWindow().refusals();
+  };
+  for (const char* key : {"a", "a", "b", "b"}) {  // Two calls retry.
+    EXPECT_EQ(refuse({key}), Report::BRIEF);
+  }
+  env_.now = env_.now + raft::Millis(11'000);
+  const HostMeter::Call call{"k", "Put", CallSource::Program(7)};
   for (const auto expected : {Report::BRIEF, Report::BRIEF, Report::LASTING}) {
-    type_.meter.NoteRefused({"k"}, "full", env_);
-    EXPECT_EQ(EndWindow().refusals(), expected);
+    EXPECT_EQ(refuse(call), expected);
   }
   EXPECT_EQ(EndWindow().refusals(), Report::BRIEF);
-  type_.meter.NoteRefused({"k"}, "full", env_);
-  EXPECT_EQ(EndWindow().refusals(), Report::LASTING);  // It comes in bursts.
-  env_.now = env_.now + raft::Millis(11'000);
-  type_.meter.NoteRefused({"k"}, "full", env_);
-  EXPECT_EQ(EndWindow().refusals(), Report::BRIEF);
+  EXPECT_EQ(refuse(call), Report::LASTING);  // They come in bursts.
 }
 
 TEST_F(HostMeterTest, TheLastOfManyCallersIsNotTheMainOne) {

@@ -135,13 +135,19 @@ void CallMeter::CountIn(Table* table, std::string_view name,
   ++streak->window.calls;
   if (!failed) return;
   ++streak->window.failed;
-  streak->window.weight += result.of_application ? 1 : kWeightOfFault;
+  const bool of_host = table == &of_hosts_;
+  streak->window.weight +=
+      result.of_application || of_host ? 1 : kWeightOfFault;
   streak->key = Bounded(target.key);
   streak->method = Bounded(target.method);
   streak->AddCause(result);
   const raft::Time before = std::exchange(streak->last_failure, now);
-  streak->lasts =
-      (streak->lasts && now - before < kFailingFor) || streak->KeepsFailing();
+  // A host gets few of the calls, and in a large fleet one is always unlucky.
+  const int64_t calls = streak->past.calls + streak->window.calls;
+  const int64_t failures = streak->past.failed + streak->window.failed;
+  const bool begins =
+      streak->KeepsFailing() && (!of_host || 3 * (failures - 2) >= 2 * calls);
+  streak->lasts = begins || (streak->lasts && now - before < kFailingFor);
   if (streak->lasts) failing_until_ = now + kFailingFor;
 }
 

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "raft/base/digest.h"
 #include "raregistry/registry/top/top.pb.h"
 
 namespace raregistry::registry {
@@ -66,6 +67,18 @@ TEST_F(CallMeterTest, FindsOneUnreachableHostOfMany) {
   }
   ASSERT_EQ(Failing().size(), 1U);
   EXPECT_EQ(Failing()[0].address(), "h:7");
+}
+
+TEST_F(CallMeterTest, RandomFaultsBlameNoHost) {
+  for (const uint64_t hosts : {10, 50, 500}) {
+    for (uint64_t i = 0; i < 30'000; ++i) {
+      Pass(20);
+      const std::string address = std::to_string(raft::Mix(i, 1) % hosts);
+      meter.Note({"carts", "k", "Put", address},
+                 raft::Mix(i, 2) % 20 == 0 ? kLate : CallMeter::Result(), now);
+      ASSERT_FALSE(meter.IsFailing(now)) << hosts << " hosts, call " << i;
+    }
+  }
 }
 
 TEST_F(CallMeterTest, OneLateFailureDoesNotReviveABurst) {

@@ -42,6 +42,9 @@ bool DelaysWork(const top::KeyLoad& key) {
 // A host of release 1.6 does not say whether messages wait.
 bool IsHarmlessJob(const KeyView& one) {
   constexpr uint64_t kJobMicrosMax = 300'000'000;
+  if (one.key->hung_micros() > 0 && one.key->message_wait_micros() == 0) {
+    return false;  // The node could not tell.
+  }
   return one.key->hung_micros() < kJobMicrosMax &&
          one.host->report().uptime_micros() > 0 &&
          CallSource::FromWire(one.key->caller_session()).kind ==

@@ -102,11 +102,13 @@ TEST_F(HostChecksTest, AJobHangsIfMessagesWaitOrAfterFiveMinutes) {
   load->set_uptime_micros(1);
   top::KeyLoad* job = AddJob("j1");
   job->set_hung_micros(299'000'000);
+  EXPECT_TRUE(Warnings().starts_with("hung_handler"));  // in a node of 1.6
+  job->set_message_wait_micros(1);
   Expect("");
   EXPECT_TRUE(JsonHas(R"("keys":[{"type":"carts","key":"a17")"));
   job->set_message_wait_micros(5'000'000);
   EXPECT_TRUE(Warnings().starts_with("hung_handler"));
-  job->clear_message_wait_micros();
+  job->set_message_wait_micros(1);
   job->set_hung_micros(300'000'000);
   EXPECT_TRUE(Warnings().starts_with("hung_handler"));
 }

@@ -202,8 +202,11 @@ void HostReports::AddTo(const StateMachine& state, raft::Time now,
     if (bytes > kListedBytesMax / 2) report.clear_keys();
     for (top::KeyLoad& key : *report.mutable_keys()) {
       key.set_caller(NameOfCaller(state, key.caller_session()));
-      if (key.hung_micros() == 0) continue;
+      // A shortened key finds no messages.
+      if (key.hung_micros() == 0 || key.key().size() > Ranking::kTextBytesMax)
+        continue;
       key.set_message_wait_micros(
+          1 +
           WaitBehind(state, report.type(), key.key(), cluster_time).value());
     }
     report.set_caller(NameOfCaller(state, report.caller_session()));

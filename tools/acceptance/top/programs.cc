@@ -38,7 +38,12 @@ void HostDurableActors(const std::string& type) {
   const auto store = [](std::string& state, const std::string& size) {
     state.assign(std::stoul(size), 'x');
   };
-  Host(type, DurableActor<std::string>().Write("store", store), {});
+  const auto size = [](const std::string& state, const std::string&) {
+    return std::to_string(state.size());
+  };
+  Host(type,
+       DurableActor<std::string>().Write("store", store).Read("size", size),
+       {});
 }
 
 void HostVolatileActors(const std::string& type, size_t max_active) {

@@ -9,7 +9,7 @@
 namespace raregistry::tools {
 
 // The request of "update" is the handler's duration in milliseconds, and that
-// of "store" is the new size of the state.
+// of "store" is the new size of the state. "size" reads that size.
 void HostDurableActors(const std::string& type);
 // Volatile actors never make room for others. They have only "update".
 void HostVolatileActors(const std::string& type, size_t max_active);

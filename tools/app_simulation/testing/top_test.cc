@@ -347,7 +347,17 @@ TEST(TopTest, ALongJobIsHealthyUntilAMessageWaitsForIt) {
       EXPECT_EQ(Actors(cluster, "accounts").Send("job", "update", "30000").code,
                 Code::kOk);
     });
+    drill.Start("follower", [] {
+      StopSignals stop;
+      Client cluster;
+      sleep_for(seconds(1));
+      const auto watch =
+          Actors(cluster, "accounts").Watch("job", "size", "", [](const auto&) {
+          });
+      stop.Wait();
+    });
     drill.ExpectQuietFor(seconds(15));
+    drill.program("follower").Kill();
     drill.program("sender").Restart();
     drill.ExpectWarning("hung_handler", {"accounts/job"});
   });
