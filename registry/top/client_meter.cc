@@ -106,6 +106,8 @@ RequestClass ClientMeter::ClassOf(const Reply& reply,
 
 void ClientMeter::OnError(const Reply& reply, Error error,
                           std::string_view detail) {
+  // The library then reads the holders in pages.
+  if (error == Error::kTooLarge && detail == "registrations") return;
   Connection* const connection = Find(reply.connection);
   if (connection == nullptr) return;
   // `registryctl run` learns a registry's kind by trying.

@@ -20,6 +20,8 @@ constexpr size_t kStreakPauseMax = 25;
 // A client retries one refused request for 5 s, which is not sustained.
 constexpr size_t kBadSecondsMin = 5;
 constexpr size_t kBadSpanSecondsMin = 8;
+constexpr size_t kChainSecondsMax = 30;
+constexpr uint64_t kFailuresByChance = 2;
 // A second is bad if one of so many requests fails. A short-lived program sends
 // up to three successful writes around the write that it exists for.
 constexpr uint64_t kRequestsPerFailureMax = 5;
@@ -32,10 +34,18 @@ bool IsJudgedBySender(FailureCause cause) {
          cause == Failing::DENIED;
 }
 
-// Clients retry these refusals, so rare ones harm nobody.
-bool PassesQuickly(FailureCause cause) {
-  return cause == Failing::OVERLOAD || cause == Failing::REQUEST_QUOTA ||
-         cause == Failing::CONNECTIONS || cause == Failing::HTTP_MEMORY;
+// Otherwise, no number of successes makes frequent failures harmless.
+bool IsJudgedByShare(FailureCause cause) {
+  return cause == Failing::WRITES || cause == Failing::READS;
+}
+
+// Clients retry the other refusals, so rare ones harm nobody.
+constexpr FailureCause kFinalLimits[] = {
+    Failing::OTHER_LIMIT, Failing::SESSION_QUOTA, Failing::MESSAGES,
+    Failing::STORAGE, Failing::TOO_LARGE};
+
+bool HarmsSlowClients(FailureCause cause) {
+  return IsJudgedBySender(cause) || std::ranges::count(kFinalLimits, cause) > 0;
 }
 
 FailureCause LimitBehind(Error error, std::string_view detail) {
@@ -86,8 +96,8 @@ FailureCause CauseOfFailure(Error error, std::string_view detail,
                      (detail == "registry" || detail == kTypeNotHosted)
                  ? failed
                  : Failing::NONE;
-    case Error::kTooLarge:  // A reader goes on in pages.
-      return writes ? Failing::TOO_LARGE : Failing::NONE;
+    case Error::kTooLarge:
+      return writes ? Failing::TOO_LARGE : failed;
     default:
       return failed;
   }
@@ -106,21 +116,31 @@ FailureMeter::Second FailureMeter::Streak::SumOfLast(size_t count) const {
   return sum;
 }
 
-// The share covers only the span that it has to, because a failing client
-// pauses between its attempts, and could not outnumber its earlier successes.
-bool FailureMeter::Streak::FailsOften() const {
+// The share begins with the first bad second, because a failing client pauses
+// between its attempts, and could not outnumber its earlier successes.
+bool FailureMeter::Streak::FailsOften(bool by_share) const {
   size_t bad = 0;
   size_t newest_bad = 0;
   size_t oldest_bad = 0;
-  for (size_t i = 1; i < seconds.size() && i <= oldest_bad + kRecentSeconds;
+  int recent_excess = 0;  // of bad seconds over good ones
+  for (size_t i = 1; i <= kChainSecondsMax && i <= oldest_bad + kRecentSeconds;
        ++i) {
-    if (!seconds[i].IsBad()) continue;
+    const Second& second = seconds[i];
+    const bool is_bad = by_share ? second.IsBad() : second.failed > 0;
+    if (i <= kRecentSeconds && (is_bad || (by_share && second.requests > 0))) {
+      recent_excess += is_bad ? 1 : -1;
+    }
+    if (!is_bad) continue;
     if (bad++ == 0) newest_bad = i;
     oldest_bad = i;
   }
-  return bad >= kBadSecondsMin &&
-         oldest_bad - newest_bad >= kBadSpanSecondsMin &&
-         SumOfLast(kBadSpanSecondsMin).IsBad();
+  if (recent_excess <= 0 || bad < kBadSecondsMin ||
+      oldest_bad - newest_bad < kBadSpanSecondsMin) {
+    return false;
+  }
+  Second chain = SumOfLast(oldest_bad);
+  chain.failed -= kFailuresByChance;
+  return !by_share || chain.IsBad();
 }
 
 size_t FailureMeter::Streak::AgeOfSlowFailures() const {
@@ -133,7 +153,7 @@ size_t FailureMeter::Streak::AgeOfSlowFailures() const {
       return 0;
     }
   }
-  if (ages.size() < 3) return 0;
+  if (ages.size() < 3 || ages[2] > age_of_sender) return 0;
   const size_t shorter = std::min(ages[1] - ages[0], ages[2] - ages[1]);
   const size_t longer = std::max(ages[1] - ages[0], ages[2] - ages[1]);
   return shorter >= kSlowPauseMin && longer <= kSlowPauseMax + 1 &&
@@ -149,6 +169,18 @@ void FailureMeter::OnRequests(const Sender& sender, uint64_t writes,
     const auto found = streaks_[cause].find(sender);
     if (found == streaks_[cause].end()) continue;
     found->second.seconds[0].requests += count;
+  }
+  if (auto& denied = streaks_[Failing::DENIED]; !denied.empty()) {
+    const auto found = denied.find({sender.name, sender.account});
+    if (found != denied.end()) {
+      found->second.seconds[0].requests += writes + reads;
+    }
+  }
+  for (const FailureCause limit : kFinalLimits) {
+    for (auto& [first, streak] : streaks_[limit]) {
+      if (streak.sender.name == sender.name)
+        streak.seconds[0].requests += writes;
+    }
   }
 }
 
@@ -174,6 +206,7 @@ void FailureMeter::OnFailure(FailureCause cause, const Sender& sender,
     streak.error = error;
     streak.detail = detail;
   }
+  if (streak.sender != sender) streak.age_of_sender = 0;
   if (WinsVote(streak.sender == sender, count, &streak.sender_votes)) {
     streak.sender = sender;
   }
@@ -191,6 +224,7 @@ void FailureMeter::Advance(raft::Time now) {
       std::rotate(seconds.begin(), seconds.end() - shift, seconds.end());
       std::fill_n(seconds.begin(), shift, Second());
       streak.age += passed;
+      streak.age_of_sender += passed;
       // A new error must not need as long to win as the old one has lasted.
       streak.error_votes /= 2;
       streak.sender_votes /= 2;
@@ -211,10 +245,11 @@ std::vector<top::FailingRequests> FailureMeter::Sustained() const {
     const auto cause = static_cast<FailureCause>(i);
     std::multimap<float, top::FailingRequests, std::greater<>> worst;
     for (const auto& [sender, streak] : streaks_[i]) {
-      const bool often = streak.FailsOften();
+      const bool often = streak.FailsOften(IsJudgedByShare(cause));
       const size_t span = often ? std::min<uint64_t>(streak.age, kRecentSeconds)
-                          : PassesQuickly(cause) ? 0
-                                                 : streak.AgeOfSlowFailures();
+                          : !HarmsSlowClients(cause)
+                              ? 0
+                              : streak.AgeOfSlowFailures();
       if (span == 0) continue;
       const float rate = static_cast<float>(streak.SumOfLast(span).failed) /
                          static_cast<float>(span);

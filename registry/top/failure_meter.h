@@ -58,7 +58,7 @@ class FailureMeter {
   static constexpr size_t kSecondsKept = 66;
 
   struct Second {
-    uint64_t requests = 0;  // 0 if their number does not matter
+    uint64_t requests = 0;  // of the streak's sender
     uint64_t failed = 0;
 
     bool IsBad() const;
@@ -73,9 +73,11 @@ class FailureMeter {
     uint64_t error_votes = 0;
     Sender sender;
     uint64_t sender_votes = 0;
+    uint64_t age_of_sender = 0;  // the seconds since another sender's failure
 
     Second SumOfLast(size_t count) const;
-    bool FailsOften() const;
+    // With `by_share`, successes can outweigh the failures.
+    bool FailsOften(bool by_share) const;
     // The age of the third last failure if all of a slow client's last three
     // attempts have failed, and otherwise 0.
     size_t AgeOfSlowFailures() const;

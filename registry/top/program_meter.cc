@@ -97,11 +97,13 @@ void ProgramMeter::OnSecond(raft::Time now) {
 }
 
 void ProgramMeter::AddTo(raft::Time now, top::NodeReport* out) const {
-  std::multimap<size_t, const Program*, std::greater<>> worst;
+  // Only repeated losses warn, and only while the last one is recent.
+  std::multimap<std::pair<bool, raft::Time>, const Program*, std::greater<>>
+      worst;
   for (const auto& [program, losses] : losses_) {
-    worst.emplace(losses.size(), &program);
+    worst.emplace(std::pair(losses.size() > 1, losses.back().at), &program);
   }
-  for (const auto& [count, id] : worst) {
+  for (const auto& [rank, id] : worst) {
     if (out->lost_programs_size() == kLostProgramRowsMax) return;
     top::LostProgram* program = out->add_lost_programs();
     program->set_name(id->first);

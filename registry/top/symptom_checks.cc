@@ -28,7 +28,8 @@ constexpr size_t kSeenRestartsMin = 4;
 constexpr uint64_t kQuietMicrosMin = 15'000'000;
 constexpr uint64_t kQuietMicrosMax = 60'000'000;
 // A wait that begins this soon after a node's start is part of catching up.
-constexpr uint64_t kCatchingUpMicros = 10'000'000;
+constexpr uint64_t kStartMicros = 10'000'000;
+constexpr uint64_t kCatchUpMicros = 60'000'000;
 constexpr uint64_t kUnansweredMicros = 3'000'000;
 constexpr uint64_t kUnansweredMeanMicros = 2'000'000;
 
@@ -274,15 +275,16 @@ void ReportFailing(const ClusterView& view, const NodeView& node,
 
 void CheckUnanswered(const NodeView& node, Findings* found) {
   const top::NodeReport& report = node.report;
+  const bool began_at_start =
+      report.uptime_micros() < report.unanswered_read_micros() + kStartMicros;
   if (report.unanswered_write_micros() >= kUnansweredMicros) {
     found->Add(Condition::kUnanswered, "Writes have waited on ", node.name,
                " for ", TopTimeText(report.unanswered_write_micros()));
   } else if (report.commit().mean_micros() >= kUnansweredMeanMicros) {
     found->Add(Condition::kUnanswered, "Writes wait on ", node.name, " for ",
                TopTimeText(report.commit().mean_micros()), " on average");
-  } else if (report.unanswered_read_micros() >= kUnansweredMicros &&
-             report.uptime_micros() >=
-                 report.unanswered_read_micros() + kCatchingUpMicros) {
+  } else if (report.unanswered_read_micros() >=
+             (began_at_start ? kCatchUpMicros : kUnansweredMicros)) {
     found->Add(Condition::kUnanswered, "Reads have waited on ", node.name,
                " for ", TopTimeText(report.unanswered_read_micros()));
   }

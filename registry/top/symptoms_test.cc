@@ -406,6 +406,31 @@ TEST(FailureMeterTest, ASlowClientFailsThreeTimesWithoutASuccess) {
   }
 }
 
+TEST(FailureMeterTest, RandomErrorsAndUnrelatedRefusalsAreHealthy) {
+  using top::FailingRequests;
+  for (const uint64_t per_second : {1, 2, 5, 20}) {
+    FailureMeter meter;
+    const FailureMeter::Sender app{"app", ""};
+    size_t warnings = 0;
+    for (int64_t second = 1; second <= 2'000; ++second) {
+      meter.Advance(raft::Time(second * 1'000'000));
+      warnings += meter.Sustained().size();
+      for (uint64_t i = 0; i < per_second; ++i) {
+        if (raft::Mix(per_second, second, i) % 20 != 0) continue;
+        meter.OnFailure(FailingRequests::WRITES, app);
+      }
+      if (second % 10 == 0) {
+        meter.OnFailure(FailingRequests::DENIED, app);
+        meter.OnFailure(FailingRequests::MESSAGES, app);
+        meter.OnFailure(FailingRequests::TOO_LARGE,
+                        {std::to_string(second), ""});
+      }
+      meter.OnRequests(app, per_second, 0);
+    }
+    EXPECT_EQ(warnings, 0U) << per_second;
+  }
+}
+
 TEST(FailureMeterTest, FollowsTheCommonestErrorAndBoundsItsRows) {
   FailureMeter meter;
   for (int64_t second = 1; second <= 20; ++second) {
