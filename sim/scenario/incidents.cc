@@ -50,7 +50,7 @@ class IncidentDrawing {
     Draw("timeout_ms", 1'000, 5'000);
     Draw("hosts", 1, 2);
     Draw("bystander", 0, 5);
-    if (draws_.Chance(300'000)) Draw("errors_percent", 1, 3);
+    if (draws_.Chance(300'000)) Draw("errors_percent", 1, 5);
     if (draws_.Chance(300'000)) Draw("contests", 2, 10);
     spec_.Set("redacted", draws_.Chance(150'000));
     spec_.Set("rests", draws_.Chance(300'000));

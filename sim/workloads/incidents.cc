@@ -199,8 +199,7 @@ class IncidentsWorkload : public ProgramWorkload {
                                    spec_.Get("contests")},
                     .timeout = raft::Millis(spec_.Get("timeout_ms")),
                     .rival = kBystanderAccount,
-                    .throws_percent = spec_.Get("errors_percent"),
-                    .throws_by_design = true,
+                    .errors_percent = spec_.Get("errors_percent"),
                     .server = spec_.Has("server") ? kSteadyServer : "",
                     .job_us = kMillisecond * spec_.Get("job_ms")};
     SteadyLoad beside = load;
@@ -223,10 +222,7 @@ class IncidentsWorkload : public ProgramWorkload {
   }
 
   void AddCauses(SteadyLoad* load) const {
-    if (spec_.Has("throws_percent")) {
-      load->throws_percent = spec_.Get("throws_percent");
-      load->throws_by_design = false;
-    }
+    load->throws_percent = spec_.Get("throws_percent");
     load->handler_us += kMillisecond * spec_.Get("handler_ms");
     load->kills = spec_.Has("kills_hosts");
     load->write_bytes += spec_.Get("write_bytes");
@@ -469,7 +465,7 @@ std::vector<WorkloadOption> OptionsOfIncidents() {
       {"timeout_ms", 5'000, 5'000},
       {"lease_ms", 10'000, 10'000},
       {"hosts", 1, 2},
-      {"errors_percent", 0, 3},  // of all calls, at all times
+      {"errors_percent", 0, 5},  // of all calls and writes, at all times
       {"deploy_ms", 0, 60'000},  // The hosts drain and restart in turn.
       {"redacted"},              // The viewer lacks `cluster`.
       {"server"},  // The victim calls the bystander's server, not actors.

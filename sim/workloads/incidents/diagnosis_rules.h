@@ -44,7 +44,6 @@ struct RequestResults {
 
   std::string name;
   std::vector<Result> all = {};  // by `done`
-  std::optional<Instant> first_failure = {};
   std::string last_error = {};
 };
 
@@ -164,14 +163,17 @@ class DiagnosisRules {
     return LastCauseOf(condition) + WindowUs(SpecOf(condition));
   }
 
-  static bool KeepFailing(const RequestResults& results,
-                          const TopSurvey& survey) {
+  // A failure while the programs start does not begin the 15 s.
+  bool KeepFailing(const RequestResults& results,
+                   const TopSurvey& survey) const {
     const Instant since(survey.begun.value() - kFailingUs);
-    return results.first_failure.has_value() &&
-           *results.first_failure <= since &&
-           results.MostlyFailed(&Result::done, since, survey.begun) &&
+    const auto began_in_time = [&](const Result& one) {
+      return one.failed && one.done >= first_cause_ && one.done <= since;
+    };
+    return results.MostlyFailed(&Result::done, since, survey.begun) &&
            results.MostlyFailed(&Result::sent, survey.begun,
-                                survey.ended + kLookAheadUs);
+                                survey.ended + kLookAheadUs) &&
+           std::ranges::any_of(results.all, began_in_time);
   }
 
   void JudgeFailures(TopSurvey survey) {

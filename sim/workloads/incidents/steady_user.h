@@ -34,7 +34,9 @@ struct SteadyLoad {
   std::string method = "work";
   int64_t handler_us = kMillisecond;  // of a call
   uint32_t throws_percent = 0;        // of the calls
-  bool throws_by_design = false;      // Then these are no failures.
+  // Of the calls and writes. These are the application's occasional errors,
+  // which no rule counts as failures.
+  uint32_t errors_percent = 0;
   std::string server = {};  // If set, it gets the calls instead of the actors.
   int64_t job_us = 0;  // If set, each message is a job with a key of its own.
   bool kills = false;  // each call kills its host
@@ -79,7 +81,6 @@ class SteadyUser : public Neighbor {
   struct Open {
     size_t kind = 0;
     Instant sent;
-    bool throws = false;
     bool by_design = false;
   };
 
@@ -132,11 +133,12 @@ class SteadyUser : public Neighbor {
     const uint64_t id = ++last_id_;
     const uint64_t number = ++sent_[kind];
     const Instant now = context_->scheduler->now();
-    Open& open = open_[id] = {kind, now};
+    const bool by_design =
+        kind <= kWrites && draws_.Below(100) < load_.errors_percent;
+    open_[id] = {kind, now, by_design};
     if (kind == kCalls) {
-      open.throws = number * load_.throws_percent % 100 < load_.throws_percent;
-      open.by_design = open.throws && load_.throws_by_design;
-      return link_->Do(Call(id, open.throws, deadline));
+      const bool throws = draws_.Below(100) < load_.throws_percent;
+      return link_->Do(Call(id, throws || by_design, deadline));
     }
     if (kind == kMessages) {
       const int64_t delay_us = load_.messages_due.value() - now.value();
@@ -157,7 +159,8 @@ class SteadyUser : public Neighbor {
                                           .deadline = deadline,
                                           .lock = true});
     }
-    link_->Do(Question(kind, id, deadline));
+    link_->Do(
+        Question(kind, id, by_design ? "wrong" : load_.registry, deadline));
   }
 
   registry::StartMessage Call(uint64_t id, bool throws, raft::Time deadline) {
@@ -175,23 +178,25 @@ class SteadyUser : public Neighbor {
     return call;
   }
 
+  // The request reaches a node even if `target` does not exist, as that of an
+  // HTTP client does. The library would create it, or find no holder.
   registry::AskAboutName Question(size_t kind, uint64_t id,
+                                  const std::string& target,
                                   raft::Time deadline) const {
     registry::AskAboutName ask{
         .question = registry::QuestionId(id),
-        .registry = kind == kContests ? kSharedNames : load_.registry,
+        .registry = kSharedNames,
         // A write that failed is repeated, so none finds room by overwriting.
         .key =
             kind == kWrites ? Key(written_ % kRecordKeys) : LockOf(load_.rival),
         .deadline = deadline};
     if (kind == kWrites) {
       ask.body = registry::Operation(
-          registry::SaveRecord{.registry = ask.registry,
+          registry::SaveRecord{.registry = target,
                                .key = ask.key,
                                .value = std::string(load_.write_bytes, 'v')});
     } else if (kind == kReads) {
-      ask.body =
-          registry::ReadOperation(registry::Lookup{ask.registry, ask.key});
+      ask.body = registry::ReadOperation(registry::Lookup{target, ask.key});
     } else {
       ask.body = registry::Operation(
           registry::UpdateValue{.registry = ask.registry,
@@ -246,7 +251,6 @@ class SteadyUser : public Neighbor {
     RequestResults& results = results_[open.kind];
     results.all.push_back({open.sent, now, failed});
     if (!failed) return;
-    results.first_failure = results.first_failure.value_or(now);
     results.last_error = absl::StrCat(std::string(ToString(error)), ": ", why);
     last_failure_ = now;
   }
