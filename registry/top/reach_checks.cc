@@ -47,8 +47,8 @@ void CheckReach(const ClusterView& view, Findings* found) {
   if (!unseen.empty()) {
     found->Add(Condition::kOutOfReach, "This machine cannot reach ",
                absl::StrJoin(unseen, ", "),
-               ", although another member can. No report was relayed, so "
-               "trouble there may go unnoticed");
+               ", although another member is still connected. No report was "
+               "relayed, so trouble there may go unnoticed");
   }
 }
 

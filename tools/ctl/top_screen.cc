@@ -42,9 +42,10 @@ enum ScreenRank : size_t {
   kTitleRank,
   kNodeRank,
   kFirstNoticeRank,
-  kFirstRowRank,
+  kCriticalRemedyRank,
   kSecondFindingRank,
   kRemedyRank,
+  kFirstRowRank,
   kSecondRowRank,
   kGapRank,
   kFurtherRank,  // From here on, the tables and kinds take turns.
@@ -152,12 +153,14 @@ class ScreenLayout {
   }
 
  private:
-  // No single text takes more than half of the window.
+  // No single text takes more than half of the window, or than `lines_max`.
   std::vector<ScreenLine> Wrap(const std::string& text,
-                               const char* style = kPlainStyle) const {
+                               const char* style = kPlainStyle,
+                               size_t lines_max = SIZE_MAX) const {
+    lines_max = std::min(lines_max, window_.height / 2);
     std::vector<ScreenLine> lines;
     for (std::string& line : WrappedLines(text, width_)) {
-      if (!lines.empty() && lines.size() >= window_.height / 2) {
+      if (!lines.empty() && lines.size() >= lines_max) {
         lines.back().text =
             FittingPrefix(lines.back().text, width_ - 3) + "...";
         break;
@@ -192,10 +195,8 @@ class ScreenLayout {
                              findings[i + 1].condition == finding.condition)) {
         continue;
       }
-      parts_.push_back(
-          {Wrap("  Remedy: " + remedy),
-           severity == Severity::kNotice ? kFurtherRank + 5 : kRemedyRank,
-           "remedies", first});
+      parts_.push_back({Wrap("  Remedy: " + remedy), RankOfRemedy(severity),
+                        "remedies", first});
     }
   }
 
@@ -212,6 +213,11 @@ class ScreenLayout {
     if (severity == Severity::kNotice) return kFirstNoticeRank;
     return severity == Severity::kCritical ? kFirstCriticalRank
                                            : kFirstWarningRank;
+  }
+
+  static size_t RankOfRemedy(Severity severity) {
+    if (severity == Severity::kNotice) return kFurtherRank + 5;
+    return severity == Severity::kCritical ? kCriticalRemedyRank : kRemedyRank;
   }
 
   static size_t RankOfRow(const registry::TopTable& table, size_t row) {
@@ -307,16 +313,22 @@ class ScreenLayout {
     std::vector<std::string> items;
     for (const auto& [noun, hidden, all] : counts) {
       const bool capped = tables_.contains(noun) && tables_.at(noun)->capped;
-      if (hidden > 0) {
+      if (hidden == all && all > 1) {
+        items.push_back(absl::StrCat(all, capped ? "+ " : " ", noun));
+      } else if (hidden > 0) {
         items.push_back(
             absl::StrCat(hidden, " of ", all, capped ? "+ " : " ", noun));
       } else if (capped) {
         items.push_back("any further " + noun);
       }
     }
-    for (const std::string& header : dropped_) items.push_back(header);
+    if (!dropped_.empty()) {
+      items.push_back((dropped_.size() == 1 ? "column " : "columns ") +
+                      absl::StrJoin(dropped_, " "));
+    }
     if (items.empty()) return {};
-    return Wrap("Not shown: " + absl::StrJoin(items, ", ") + ".");
+    return Wrap("Not shown: " + absl::StrJoin(items, ", ") + ".", kPlainStyle,
+                window_.height / 4);
   }
 
   void Paint(const std::vector<ScreenLine>& lines,

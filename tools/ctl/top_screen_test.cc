@@ -36,7 +36,7 @@ TEST(TopScreenTest, ShowsUnitsAndMissingValues) {
       TopScreen(summary, {.width = 22, .title = "Cluster", .time = "9:41"}),
       (ScreenLines{"Cluster           9:41", "No warnings.", "",
                    "NODE ROUND-TRIP NAMES", "n1   81ms       20KiB",
-                   "Not shown: AGE."}));
+                   "Not shown: column AGE."}));
   summary.notices = {{Condition::kMainClient, "One client is busy."}};
   EXPECT_EQ(TopScreen(summary, {}).at(1), "One client is busy.");
 }
@@ -65,7 +65,7 @@ TEST(TopScreenTest, EachKindGetsALineBeforeRepetitionsAndRemedies) {
   summary.warnings.push_back({Condition::kFlood, "It floods."});
   EXPECT_EQ(TopScreen(summary, {.width = 80, .height = 3}),
             (ScreenLines{"! hung_handler: It hangs.", "! flood: It floods.",
-                         "Not shown: 99 of 101 warnings, 2 of 2 remedies."}));
+                         "Not shown: 99 of 101 warnings, 2 remedies."}));
   EXPECT_EQ(CountStarting(TopScreen(summary, {.height = 23}), "  Remedy: "), 2);
   EXPECT_EQ(CountStarting(TopScreen(summary, {}), "! "), 101);
 }

@@ -1,6 +1,7 @@
 """`registryctl top` on a terminal, in a pipe and behind a tunnel, and /v1/top."""
 
 import contextlib
+import hashlib
 import json
 import os
 import select
@@ -112,12 +113,10 @@ class TopTerminalTest(unittest.TestCase):
 
 class TunnelTest(unittest.TestCase):
     def test_the_reached_node_relays_with_the_viewers_permissions(self) -> None:
-        stranger = Cluster(size=1)
+        stranger = Cluster(size=1)  # It knows the secret of `admin`, but not `guest`.
         self.addCleanup(stranger.close)
-        made = json.loads(
-            stranger.ctl("account", "secret", "--offline", "--output=json")
-        )
-        admin, digest = made["secret"], made["admin_secret_sha256"]
+        admin = stranger.administrator()
+        digest = hashlib.sha256(admin.encode()).hexdigest()
         cluster = Cluster(
             start=False, settings={"http_listen": None, "admin_secret_sha256": digest}
         )
@@ -154,10 +153,10 @@ class TunnelTest(unittest.TestCase):
         self.assertNotIn("payroll", str(summary))
         until(lambda: "payroll" in str(top(admin)))
         self.assertIn("permission", cluster.ctl("top", code=1))
-        both = f"{cluster.endpoints},{stranger.endpoints}"
-        self.assertIn("different_clusters", str(top(admin, f"--endpoints={both}")))
         cluster.end("3")
         until(lambda: top(admin, "--timeout=1s")["nodes"][2]["state"] == "unreachable")
+        cluster.endpoints += f",{stranger.endpoints}"
+        until(lambda: "different_clusters" in str(top(admin, "--timeout=1s")))
 
 
 if __name__ == "__main__":
