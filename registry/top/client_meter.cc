@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "registry/protocol/forwarded.h"
+#include "registry/top/program_meter.h"
 
 namespace raregistry::registry {
 namespace {
@@ -24,13 +25,15 @@ void ClientMeter::OnConnected(ConnectionId client, std::string_view name,
   Connection& added = connections_[client];
   if (IsForwarded(client)) {
     added.kind = Kind::kForwarded;
-    added.sender.name = "forwarded by n" + std::to_string(ForwarderOf(client));
+    added.name = "forwarded by n" + std::to_string(ForwarderOf(client));
+    added.sender.name = added.name;
     return;
   }
   added.address = std::move(address);
   if (name == kHttpFrontEndName) added.kind = Kind::kFrontEnd;
   if (name.empty()) name = added.address;
-  added.sender.name = Ranking::Shortened(name.empty() ? "unnamed" : name);
+  added.name = Ranking::Shortened(name.empty() ? "unnamed" : name);
+  added.sender.name = WithoutProcessId(added.name);
 }
 
 void ClientMeter::OnClosed(ConnectionId client) {
@@ -49,7 +52,7 @@ ClientMeter::Connection* ClientMeter::Find(ConnectionId client) {
 std::string_view ClientMeter::NameOf(ConnectionId client) const {
   const auto found = connections_.find(client);
   if (found == connections_.end()) return {};
-  return found->second.sender.name;
+  return found->second.name;
 }
 
 const FailureMeter::Sender& ClientMeter::SenderOf(ConnectionId client,
@@ -159,7 +162,7 @@ void ClientMeter::Rank(ConnectionId client, Connection* connection) {
   const FailureMeter::Sender& sender = SenderOf(client, connection);
   current_.requests += writes + reads;
   current_.clients[static_cast<size_t>(connection->kind)].Add(
-      sender.name, writes + reads, sender.account, client.value());
+      connection->name, writes + reads, sender.account, client.value());
   if (!failures_.idle()) failures_.OnRequests(sender, writes, reads);
   connection->account_is_fresh = false;
 }

@@ -24,7 +24,8 @@ class ClientMeter {
   enum class Kind : uint8_t { kDirect, kForwarded, kFrontEnd, kHttp };
   struct Connection {
     Kind kind = Kind::kDirect;
-    FailureMeter::Sender sender;
+    std::string name;
+    FailureMeter::Sender sender;  // the same for each process of a program
     std::string address;
     // The requests that are not ranked yet.
     uint64_t writes = 0;

@@ -129,7 +129,14 @@ class WindowedMeter final : public NodeMeter {
       OnHostReport(client, std::exchange(status->host_report, {}));
     }
   }
-  void OnResponse(const Reply& reply) override { clients_.OnResponse(reply); }
+  void OnResponse(const Reply& reply) override {
+    clients_.OnResponse(reply);
+    const auto* result = std::get_if<CommandReply>(&reply.response.body);
+    if (result != nullptr && result->error == Error::kNotFound &&
+        result->detail == "session") {
+      programs_.OnNoSession(result->revision);
+    }
+  }
   void OnPeerHello(raft::NodeId peer, uint64_t boot) override {
     restarts_.OnPeerHello(peer, boot, now_);
   }

@@ -2,11 +2,15 @@
 
 #include <algorithm>
 #include <functional>
+#include <optional>
+#include <string_view>
 #include <utility>
+#include <variant>
 
 #include "raft/base/digest.h"
 #include "registry/top/ranking.h"
 #include "registry/top/recent_events.h"
+#include "registry/wire/command_codec.h"
 
 namespace raregistry::registry {
 namespace {
@@ -15,7 +19,23 @@ constexpr size_t kLostProgramsMax = 256;
 constexpr int kLostProgramRowsMax = 20;
 constexpr size_t kSweptPerSecond = 64;
 
+uint64_t DigestOfNonce(std::string_view nonce) {
+  raft::Digest digest;
+  digest.AddText(nonce);
+  return digest.value();
+}
+
 }  // namespace
+
+std::string WithoutProcessId(std::string name) {
+  const size_t end = name.rfind(']');
+  const size_t begin = name.rfind('[', end);
+  if (end != std::string::npos && begin != std::string::npos &&
+      name.find_first_not_of("0123456789", begin + 1) == end) {
+    name.erase(begin, end + 1 - begin);
+  }
+  return name;
+}
 
 bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
                                raft::Time now) {
@@ -30,10 +50,8 @@ bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
                           request.removed_after != Revision();
   if (!of_library && open->registration_count() == 0) return false;
   if (found == renewed_.end()) {
-    raft::Digest nonce;
-    nonce.AddText(open->nonce());
-    found =
-        renewed_.emplace(request.session, Renewals{nonce.value(), now}).first;
+    const uint64_t nonce = DigestOfNonce(open->nonce());
+    found = renewed_.emplace(request.session, Renewals{nonce, now}).first;
     sweep_owed_ += 2;  // so that the sweep outruns any stream of new sessions
   }
   Renewals& renewals = found->second;
@@ -56,6 +74,32 @@ void ProgramMeter::Sweep() {
   }
 }
 
+uint64_t ProgramMeter::SessionEndedBy(Revision index, bool of_hold) const {
+  const raft::Raft& raft = node_.raft();
+  if (index <= raft.base().index || index > raft.last_index()) return 0;
+  const std::optional<Command> command =
+      DecodeCommand(raft.entry(index).payload.view());
+  const auto* act =
+      command ? std::get_if<ActFor>(&command->operation) : nullptr;
+  return act != nullptr && std::holds_alternative<EndSession>(act->what) &&
+                 (act->held != Revision()) == of_hold
+             ? DigestOfNonce(act->nonce)
+             : 0;
+}
+
+// An HTTP client that exits in order both closes its `hold` and deletes its
+// session, and either may win.
+void ProgramMeter::OnNoSession(Revision index) {
+  const uint64_t nonce = SessionEndedBy(index, /*of_hold=*/false);
+  if (nonce == 0) return;
+  ended_twice_.push_back(nonce);
+  for (auto& [program, losses] : losses_) {
+    if (losses.back().hold == nonce) losses.pop_back();
+  }
+  std::erase_if(losses_,
+                [](const auto& entry) { return entry.second.empty(); });
+}
+
 void ProgramMeter::OnLost(const SessionDeparture& lost, raft::Time now) {
   // Any other node may be applying old entries.
   const raft::Raft& raft = node_.raft();
@@ -71,9 +115,12 @@ void ProgramMeter::OnLost(const SessionDeparture& lost, raft::Time now) {
   const bool regular = renewed != renewed_.end() && renewed->second.regular;
   if (disconnected ? !named : !regular) return;
   if (!named && lost.cause != RemovalCause::kExpired) return;
-  const Program program =
-      named ? Program(Ranking::Shortened(DisplayName(lost.identity)), 0)
-            : Program("", renewed->second.nonce_digest);
+  const Program program = named ? Program(Ranking::Shortened(WithoutProcessId(
+                                              DisplayName(lost.identity))),
+                                          0)
+                                : Program("", renewed->second.nonce_digest);
+  const uint64_t hold = SessionEndedBy(lost.revision, /*of_hold=*/true);
+  if (std::ranges::count(ended_twice_, hold) > 0) return;
   if (losses_.size() == kLostProgramsMax && !losses_.contains(program)) {
     losses_.erase(std::ranges::min_element(
         losses_, {}, [](const auto& entry) { return entry.second.back().at; }));
@@ -85,7 +132,7 @@ void ProgramMeter::OnLost(const SessionDeparture& lost, raft::Time now) {
     return;
   }
   KeepRecent(Loss{lost.session, lost.revision,
-                  lost.cause == RemovalCause::kExpired, now},
+                  lost.cause == RemovalCause::kExpired, now, hold},
              &losses);
 }
 

@@ -17,15 +17,22 @@
 
 namespace raregistry::registry {
 
+// Turns the default name "program[PID]@machine" into one that survives a
+// restart.
+std::string WithoutProcessId(std::string name);
+
 class ProgramMeter {
  public:
   explicit ProgramMeter(const Node* node) : node_(*node) {}
 
   // Returns whether the session is known to be renewed.
   bool OnKeepAlive(const KeepAliveRequest& request, raft::Time now);
+  // The command at `index` has found no session to act on.
+  void OnNoSession(Revision index);
   void OnLost(const SessionDeparture& lost, raft::Time now);
   // The sessions that ended in this turn have been passed to OnLost.
   void OnTurnEnd() {
+    ended_twice_.clear();
     if (sweep_owed_ > 0) Sweep();
   }
   void OnSecond(raft::Time now);
@@ -45,8 +52,11 @@ class ProgramMeter {
     Revision ended;
     bool expired = false;
     raft::Time at;
+    uint64_t hold = 0;  // the nonce's digest, if an HTTP `hold` has closed
   };
 
+  // The nonce's digest if that entry ends an HTTP session, and otherwise 0.
+  uint64_t SessionEndedBy(Revision index, bool of_hold) const;
   void Sweep();
 
   const Node& node_;
@@ -54,6 +64,7 @@ class ProgramMeter {
   absl::btree_map<SessionId, Renewals> renewed_;
   SessionId swept_;
   size_t sweep_owed_ = 0;
+  std::vector<uint64_t> ended_twice_;  // in this turn; see OnNoSession
   std::map<Program, std::vector<Loss>> losses_;
 };
 

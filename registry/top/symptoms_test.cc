@@ -191,7 +191,7 @@ TEST_F(SymptomsTest, OneProgramsWritesKeepFailingBesideABusierProgram) {
 TEST_F(SymptomsTest, AWrongSecret) {
   Start();
   Repeat(11, [&] {
-    const App shop = Connect(0, "shop", 'x');
+    const App shop = Connect(0, "shop[" + std::to_string(++serial) + "]", 'x');
     Send(shop, ReadRequest{Lookup{"locks", "k"}});
     Pass(50);
     world.Close(shop.link);
@@ -282,7 +282,7 @@ TEST_F(SymptomsTest, AProgramKeepsDyingUnderChangingLeaders) {
   for (int i = 0; i < 3; ++i) {
     EXPECT_EQ(Warnings(), "");
     Transfer();
-    Crash(Hold("shop", 10'000));
+    Crash(Hold("shop[" + std::to_string(i) + "]", 10'000));
   }
   EXPECT_THAT(Warnings(), HasSubstr("program_restarts: The program shop@h has "
                                     "died or been evicted 3 times"));
@@ -334,6 +334,29 @@ TEST_F(SymptomsTest, UnrenewedLeasesAndShortLivedProgramsAreHealthy) {
     Do(&job, EndSession{});
   });
   EXPECT_EQ(Warnings(), "");
+}
+
+// Python closes the stream of its holds at any exit, and then also deletes the
+// session unless it has crashed.
+TEST_F(SymptomsTest, AClosedHoldIsADeathUnlessADeleteFollows) {
+  Start();
+  App front = Open("front");
+  for (const bool deletes : {true, false}) {
+    for (int i = 0; i < 6; ++i) {
+      const std::string nonce = "python-session-" + std::to_string(++serial);
+      const ActFor open{.nonce = nonce,
+                        .ttl = raft::Millis(10'000),
+                        .holds = true,
+                        .what = Register{"locks", "k"},
+                        .identity = {"h", "shop"}};
+      const Revision held = world.Do(front.link, Next(&front, open)).revision;
+      Do(&front, ActFor{.nonce = nonce, .held = held, .what = EndSession{}});
+      if (i % 2 == 0) Pass(50);
+      if (deletes) Do(&front, ActFor{.nonce = nonce, .what = EndSession{}});
+      Pass(200);
+    }
+    EXPECT_EQ(Warnings().empty(), deletes);
+  }
 }
 
 // A front end renews a session while it waits for a lock.

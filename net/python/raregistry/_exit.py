@@ -33,6 +33,12 @@ class _AfterHandlers:
             self._callback()
 
 
+def is_crashing() -> bool:
+    """Whether an uncaught exception has ended a program that is not interactive."""
+    error = getattr(sys, "last_value", None)
+    return isinstance(error, Exception) and not hasattr(sys, "ps1")
+
+
 def start_thread(target: Callable[[], None], name: str, daemon: bool = True) -> None:
     """Raises RuntimeError during finalization, where Python 3.11 would wait forever."""
     if sys.is_finalizing():

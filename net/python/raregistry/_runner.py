@@ -43,6 +43,7 @@ class _Close:
     timeout: float
     done: Done
     notify: bool
+    crashed: bool
 
 
 class Runner:
@@ -123,7 +124,8 @@ class Runner:
         timeout = min(self.timeout, _EXIT_WAIT) if at_exit else self.timeout
         # Daemon threads that are woken during the exit would only print tracebacks.
         try:
-            self.start(_Close(timeout, lambda *_: done(), notify=not at_exit))
+            crashed = at_exit and _exit.is_crashing()
+            self.start(_Close(timeout, lambda *_: done(), not at_exit, crashed))
         except Unavailable:  # there is no thread, and so nothing to close
             done()
 
@@ -206,6 +208,7 @@ class Runner:
 
     def _execute(self, machine: Machine, command: Command | Call | _Close) -> None:
         if isinstance(command, _Close):
+            machine.sessions.crashed = command.crashed
             machine.close(command.timeout, command.done, command.notify)
         elif isinstance(command, Call):
             machine.sessions.keep_unused = not self._dropped

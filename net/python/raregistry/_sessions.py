@@ -101,6 +101,7 @@ class Sessions:
         self.disconnected = Signal()  # a node has closed an idle connection
         self.live: dict[Session, None] = {}
         self.keep_unused = True
+        self.crashed = False  # the program is exiting after an uncaught exception
         # The numbers of the latest sessions whose end the cluster has not confirmed.
         self.abandoned: collections.deque[int] = collections.deque(maxlen=1024)
 
@@ -395,10 +396,22 @@ class Sessions:
             session.changed.notify()
         return reply
 
+    def _outlives_stream(self, session: Session) -> Steps[bool]:
+        """A session that only its stream has ended counts as a death in `top`."""
+        yield from self._clock.sleep(RETRY_PAUSE)
+        request = self._request(session.path, opens=False, stream=False)
+        try:
+            reply = yield from self._nodes.send(request, self._nodes.releases)
+        except Error:
+            return True
+        return not reply.refused("session_expired")
+
     def _delete(self, session: Session, exists: bool) -> Steps[None]:
         """Tries to delete the session until its lease has ended it anyway."""
         deadline = self._clock.now + self.lease
         request = Request("DELETE", session.path)
+        if exists and self.crashed and session.tied:
+            exists = yield from self._outlives_stream(session)
         while exists and self._clock.now < deadline:
             try:
                 yield from self._nodes.send(request, self._nodes.releases)

@@ -86,6 +86,18 @@ names.lookup("job")
         self.assertEqual(printed, "")
         self.await_free("job")
 
+    def test_top_counts_uncaught_exceptions_but_not_exits(self):
+        start = """
+import sys, raregistry
+raregistry.Client(lease=600).unique(sys.argv[1]).hold("job")
+"""
+        for name, end in [("exits", "")] * 3 + [("raises", "raise ValueError")] * 3:
+            process = self.program(start + end, RAREGISTRY_PROGRAM=name)
+            process.communicate(timeout=TIMEOUT)
+            self.await_free("job")
+        until(lambda: "raises@" in str(self.cluster.get("/v1/top")["warnings"]))
+        self.assertNotIn("exits@", str(self.cluster.get("/v1/top")["warnings"]))
+
     def test_earlier_exit_handler_still_has_the_client(self):
         printed = self.output(
             """
