@@ -266,7 +266,7 @@ TEST_F(SymptomsTest, AFollowerKeepsRestartingOrFallingSilent) {
     world.delay_to[follower] = raft::Millis(4'500);
     Pass(4'500);
     world.delay_to[follower] = {};
-    Pass(2'000);
+    Pass(5'000);  // until the delayed bytes have arrived
   }
   ExpectThenClear("node_restarts: n. has stopped responding to the leader 3");
 }
