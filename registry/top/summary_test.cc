@@ -110,10 +110,15 @@ TEST_F(TopSummaryTest, HttpFloodThroughAnotherNode) {
   source->set_name("10.0.0.8");
   source->set_http(true);
   source->set_requests_per_second(48'000);
+  reports[1].set_http_requests_per_second(48'000);
   Expect(
       "flood: The client 10.0.0.8 sends 48000 HTTP requests/s, and n1 refuses "
       "70 requests/s.");
   EXPECT_TRUE(JsonHas(R"("clients":[{"client":"10.0.0.8")"));
+  source->set_requests_per_second(
+      16'000);  // Each request is tried three times.
+  reports[1].set_http_requests_per_second(16'000);
+  EXPECT_TRUE(Warnings().starts_with("flood: The client 10.0.0.8"));
 }
 
 TEST_F(TopSummaryTest, SlowLink) {

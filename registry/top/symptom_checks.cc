@@ -187,10 +187,13 @@ void CheckLoad(const ClusterView& view, const NodeView& node, Findings* found) {
       std::ranges::any_of(node.report.clients(), [total](const auto& one) {
         return one.indirect() && 2 * Rate(one.requests_per_second()) >= total;
       });
+  // The HTTP front end retries refused requests, which multiplies its load.
+  const uint64_t sent =
+      relayed ? std::min(total, view.requests.Direct()) : total;
   std::string of_host;
   for (const auto& [via, client] : view.clients) {
     const uint64_t rate = Rate(client->requests_per_second());
-    if (client->indirect() || (via != &node && !relayed) || 2 * rate < total) {
+    if (client->indirect() || (via != &node && !relayed) || 2 * rate < sent) {
       continue;
     }
     if (WorksForCallers(view, *client)) {

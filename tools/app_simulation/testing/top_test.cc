@@ -153,7 +153,10 @@ class Drill {
 // `incident` ends with the repair.
 void RunDrill(const Settings& settings,
               const std::function<void(Drill&)>& incident, int seeds = 1) {
-  const Options options{.seeds = seeds, .embedded = true, .shrink = false};
+  const Options options{.seeds = seeds,
+                        .embedded = true,
+                        .time_limit = std::chrono::minutes(7),
+                        .shrink = false};
   const Report report = Explore(options, [&](World& world) {
     kernel->scheduler.steady = true;
     Drill drill(&world, settings);
