@@ -50,11 +50,11 @@ constexpr IncidentCause kIncidentCauses[] = {
     {"no_registry"},
     {"cut_off", 2},  // So many programs cannot reach the hosts.
     {"hosts_down"},
-    {"host_life_ms", 10'000},  // Then a host is killed, and restarts.
-    {"kills_hosts"},           // Each of the victim's calls does.
-    {"revoked"},               // The victim has no permissions.
-    {"removed"},               // The victim has no account.
-    {"flood", 1'000},          // replaces its rates of writes and reads
+    {"host_life_ms", 10'000, false},  // Then the hosts die, and restart.
+    {"kills_hosts"},                  // Each of the victim's calls does.
+    {"revoked"},                      // The victim has no permissions.
+    {"removed"},                      // The victim has no account.
+    {"flood", 1'000},                 // replaces its rates of writes and reads
     {"write_bytes", 60'000},
     {"message_bytes", 60'000},  // These messages are due at the heal.
     {"victim_life_ms", 10'000, false},
