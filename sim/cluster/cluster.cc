@@ -387,10 +387,8 @@ void Cluster::RunTurn(uint32_t node) {
     if (options_.first_leader.has_value()) FollowFirstElection(node);
     if (running.recorder.has_value()) running.recorder->BeforeTurnEnd();
     replica.OnTurnEnd();
-    if (running.meter) {
-      running.meter->Add(replica.TakeLostSessions());
-      running.meter->OnTurnEnd(running.turns.Read());
-    }
+    if (running.meter) running.meter->Add(replica.TakeLostSessions());
+    if (running.meter) running.meter->OnTurnEnd(running.turns.Read());
     goes_on =
         next < inbox.size() && !running.ports->blown() && !replica.halted();
     effects_.turns_ended_early += goes_on;
