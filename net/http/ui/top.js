@@ -117,11 +117,15 @@ export function drawBusiest(top) {
   const ifAny = (list, ...rest) => top[list]?.length > 0 && section(list, ...rest);
   return [
     silent.length > 0 && note(`There is no data from ${silent.join(", ")}.`),
-    section("nodes", "Nodes", ["Node", "Requests/s", "Refused/s", "Failed/s", "Age"], nodeRow, Infinity),
+    section("nodes", "Nodes", ["Node", "Requests/s", "Refused/s", "Failed/s", "Age"],
+      nodeRow, Infinity),
     top.detailed ? [
-      ifAny("failures", "Failing calls", ["Error", "Caller", "Target", "Failed/s"], failureRow),
-      ifAny("lock_queues", "Longest lock queues", ["Lock", "Waiters", "Holder", "Held at least"], queueRow),
-      section("hosts", "Busiest hosts", ["Host", "Type", "Calls/s", "Refused/s", "Failed/s", "Age"], hostRow),
+      ifAny("failures", "Failing calls", ["Error", "Caller", "Target", "Failed/s"],
+        failureRow),
+      ifAny("lock_queues", "Longest lock queues", ["Lock", "Waiters", "Holder", "Held at least"],
+        queueRow),
+      section("hosts", "Busiest hosts", ["Host", "Type", "Calls/s", "Refused/s", "Failed/s", "Age"],
+        hostRow),
       section("keys", "Busiest keys", ["Key", "Method", "Calls/s", "Handler", "Main caller"], keyRow),
       section("clients", "Busiest clients", ["Client", "Account", "Node", "Requests/s"], clientRow),
     ] : note("Listing the busiest hosts, keys and clients needs the cluster permission. ",

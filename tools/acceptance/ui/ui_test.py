@@ -357,7 +357,7 @@ class PageTest(ClusterCase):
             self.cluster.ctl(*allow, secret=admin)
             self.see("#busiest", "needs the cluster permission")
             # The nodes apply the change at different times.
-            names = "private|registryctl"
+            names = r"private|registryctl\S"  # The remedy names a command.
             self.browser.wait(f"!/{names}/.test(document.body.textContent)")
             self.see("#state .warn", "warning")
             self.assertNotRegex(str(self.cluster.get("/v1/top", self.node)), names)
