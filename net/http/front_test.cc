@@ -339,6 +339,27 @@ TEST(HttpMeterTest, ReportsOnlyFailuresThatLast) {
                                          "greedy unavailable"));
 }
 
+TEST(HttpMeterTest, ReportsFailedRenewalsOnlyIfOneSessionRepeatsThem) {
+  HttpMeter meter;
+  const auto renew = [&](const char* from, const std::string& session) {
+    const std::string target = "/v1/sessions/" + session;
+    meter.OnResponse(
+        meter.OnRequest(from, "", "PUT", *registry::ParseTarget(target), false),
+        registry::ErrorResponse(registry::Error::kSessionExpired, "session"));
+  };
+  for (int64_t second = 1; second <= 16; ++second) {
+    meter.OnTime(raft::Time(second * 1'000'000));
+    if (second % 7 != 1) continue;
+    renew("crashing", "s" + std::to_string(second));
+    renew("heartbeat", "s");
+  }
+  meter.Publish(0);
+  const auto rows =
+      meter.TakeLoad().failing.value_or(std::vector<top::FailingRequests>());
+  ASSERT_EQ(rows.size(), 1U);
+  EXPECT_EQ(rows[0].client(), "heartbeat");
+}
+
 TEST(PlacesTest, TheAddressWithMostConnectionsMakesRoom) {
   ConnectionSlots places(4);
   for (int i = 1; i <= 5; ++i) {

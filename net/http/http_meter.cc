@@ -21,9 +21,17 @@ registry::RequestClass ClassOfApiRequest(std::string_view method,
   return looks_up ? RequestClass::kRead : RequestClass::kWait;
 }
 
-std::string RouteAndRegistry(const registry::HttpTarget& target) {
+std::string ScopeOf(std::string_view method,
+                    const registry::HttpTarget& target) {
   std::string scope = target.path[1] + "/";
-  if (target.path[1] == "sessions") return scope;
+  if (target.path[1] == "sessions") {
+    // Renewals keep failing only if those of one session do. Each Python
+    // program that crashes tries one, to learn whether its session has ended.
+    const bool renews = method == "PUT" && target.path.size() > 2 &&
+                        !target.parameters.contains("ttl");
+    return renews ? registry::Ranking::Shortened(scope + target.path[2])
+                  : scope;
+  }
   if (const auto name = target.parameters.find("registry");
       name != target.parameters.end()) {
     scope += name->second;
@@ -43,7 +51,7 @@ HttpMeter::Request HttpMeter::OnRequest(const std::string& address,
   Request request{{address, std::string(account)}};
   if (target.path.size() > 1 && target.path[0] == "v1") {
     request.counted_as = ClassOfApiRequest(method, target);
-    request.sender.scope = RouteAndRegistry(target);
+    request.sender.scope = ScopeOf(method, target);
   }
   const std::lock_guard lock(mutex_);
   ++load_.requests;
