@@ -188,5 +188,31 @@ TEST_F(NodeChecksTest, CertificatesAndRejectedFiles) {
       "files_rejected: n3 has rejected its new configuration or certificates.");
 }
 
+TEST_F(NodeChecksTest, TheRateOfOneFailingClientIsNotGivenAsThatOfAll) {
+  for (const char* name : {"a", "b"}) {
+    top::FailingRequests* row = leader.add_failing();
+    row->set_cause(top::FailingRequests::WRITES);
+    row->set_client(name);
+    row->set_account("shop");
+    row->set_per_second(1);
+    row->set_seconds(14);
+    row->set_error("session_expired");
+    row->set_detail("session");
+  }
+  const auto says = [this](const char* text) {
+    return Warnings().find(text) != std::string::npos;
+  };
+  EXPECT_TRUE(says("shop (1/s for 14s) and of others keep failing on n1; the"));
+  EXPECT_TRUE(says("the commonest error is session_expired"));
+  EXPECT_FALSE(says("session_expired: session"));
+  for (top::FailingRequests& row : *leader.mutable_failing()) {
+    row.set_cause(top::FailingRequests::DENIED);
+  }
+  EXPECT_TRUE(says("shop (1/s for 14s) and of others; the"));
+  leader.mutable_failing()->RemoveLast();
+  leader.mutable_failing(0)->set_cause(top::FailingRequests::WRITES);
+  EXPECT_TRUE(says("shop keep failing on n1 (1/s for 14s); the"));
+}
+
 }  // namespace
 }  // namespace raregistry::registry

@@ -236,8 +236,10 @@ std::string CommonestError(const ClusterView& view,
                            const FailingRequests& row) {
   if (row.error().empty()) return "";
   const Error error = ErrorFromString(row.error()).value_or(Error::kOk);
+  const bool says_more =
+      error != Error::kSessionExpired || row.detail() != "session";
   return "; the commonest error is " + EscapedForDisplay(row.error()) +
-         view.Named(": ", PlainDetail(error, row.detail()));
+         (says_more ? view.Named(": ", PlainDetail(error, row.detail())) : "");
 }
 
 void ReportFailing(const ClusterView& view, const NodeView& node,
@@ -246,12 +248,15 @@ void ReportFailing(const ClusterView& view, const NodeView& node,
   const std::string client =
       view.Named(row.http() ? "the HTTP client " : "the client ", row.client(),
                  row.http() ? "an HTTP client" : "a client") +
-      view.Named(" of the account ", row.account()) +
-      (and_others ? " and of others" : "");
+      view.Named(" of the account ", row.account());
   const bool is_slow = row.per_second() < 1;
   const std::string pace =
       absl::StrCat(" (", Rate(row.per_second() * (is_slow ? 60.0F : 1.0F)),
                    is_slow ? "/min for " : "/s for ", row.seconds(), "s)");
+  // The rate of a limit's refusals is the node's. Other rates are one client's.
+  const std::string others = and_others ? " and of others" : "";
+  const std::string clients = and_others ? client + pace + others : client;
+  const std::string sole_pace = and_others ? "" : pace;
   const std::string error = CommonestError(view, row);
   switch (row.cause()) {
     case FailingRequests::WRITES:
@@ -259,10 +264,11 @@ void ReportFailing(const ClusterView& view, const NodeView& node,
       return found->Add(
           Condition::kRequestsFailing,
           row.cause() == FailingRequests::WRITES ? "Writes of " : "Reads of ",
-          client, " keep failing on ", node.name, pace, error);
+          clients, " keep failing on ", node.name, sole_pace, error);
     case FailingRequests::DENIED:
       return found->Add(Condition::kDenied, node.name,
-                        " keeps denying requests of ", client, pace, error);
+                        " keeps denying requests of ", clients, sole_pace,
+                        error);
     case FailingRequests::CERTIFICATES:
       return found->Add(Condition::kDenied, node.name,
                         " keeps rejecting the certificates of clients", pace);
@@ -270,7 +276,7 @@ void ReportFailing(const ClusterView& view, const NodeView& node,
       return found->Add(Condition::kRefusals, node.name, " keeps refusing ",
                         LimitText(row.cause()), pace,
                         view.detailed && !row.client().empty()
-                            ? ", such as those of " + client
+                            ? ", such as those of " + client + others
                             : "",
                         error);
   }
