@@ -42,12 +42,20 @@ using registry::MemoryClaim;
 constexpr size_t kPlacesForHealth = 64;
 // The client needs the rest of its time for another node.
 constexpr raft::Duration kConfirmClusterTimeout = raft::Millis(1'000);
+// A client that half-closes right after its request still reads the response.
+constexpr raft::Duration kGivesUpAfter = raft::Millis(100);
 // However large the machine is, requests and responses get no more than this.
 constexpr uint64_t kMessageMemoryMax = 1 << 30;
 constexpr uint64_t kCachedSessionBytes = 256;
 constexpr uint64_t kOpenConnectionBytes = registry::kIdleConnectionBytes +
                                           registry::kOpenTlsBytes +
                                           registry::kOpenRequestBytes;
+
+struct ActorCall {
+  std::string type;
+  raft::Time begun;
+  bool abandoned = false;
+};
 
 TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
   return {.accepted_clients_max = options.connections_max + kPlacesForHealth,
@@ -331,8 +339,10 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
       unconfirmed->second.half_closed = true;
     }
     dispatcher_.OnHalfClose(id);
+    NoteCallerLeft(id);
   }
   void OnConnectionLost(HttpRequestId id) override {
+    NoteCallerLeft(id);
     admission_.OnConnectionLost(id);
     unconfirmed_.erase(id);
     dispatcher_.OnConnectionLost(id);
@@ -455,6 +465,27 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     });
   }
 
+  void NoteCallerLeft(HttpRequestId id) {
+    const auto call = actor_calls_.find(id);
+    if (call == actor_calls_.end()) return;
+    call->second.abandoned |= Now() - call->second.begun >= kGivesUpAfter;
+  }
+
+  // Only this node knows of a call that succeeded too late for its caller.
+  void EndActorCall(HttpRequestId id, const HttpResponse& response) {
+    self_.CountActorCall(response.status);
+    const ActorCall call = std::move(actor_calls_.extract(id).mapped());
+    if (response.status != 200) return;
+    const std::string type = registry::Ranking::Shortened(call.type);
+    HttpResponse seen;
+    if (call.abandoned) {
+      seen.error = registry::Error::kOutcomeUnknown;
+      // FORMAT: the check of slow handlers looks for the type at the end.
+      seen.cause = "callers give up on their calls to " + type;
+    }
+    meter_.OnResponse({{"", "", type}, registry::RequestClass::kWrite}, seen);
+  }
+
   void CallServer(HttpRequestId id, const HttpRequest& request,
                   const HttpTarget& target, SecretStatus secret) {
     auto called = ParseCall(request, target, secret == SecretStatus::kAccount);
@@ -464,11 +495,12 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
     HttpCall& call = std::get<HttpCall>(called);
     if (call.subscribes) return subscriptions_.OnRequest(id, std::move(call));
     const bool to_actor = call.target.method.has_value();
+    if (to_actor) actor_calls_[id] = {call.target.registry, Now()};
     connections_.BeginCall(id, /*may_have_effect=*/true);
     calls_.Call(std::move(call),
                 [this, id, to_actor](const HttpResponse& response) {
                   connections_.EndCall(id);
-                  if (to_actor) self_.CountActorCall(response.status);
+                  if (to_actor) EndActorCall(id, response);
                   self_.Count(response.status, std::nullopt);
                   if (calls_.stopping()) {
                     return connections_.RespondAndClose(id, response);
@@ -493,6 +525,7 @@ class HttpFront::Impl : public TurnHandler, private HttpConnections::Handler {
   HttpSubscriptions subscriptions_;
   std::string address_;
   std::map<HttpRequestId, PendingRequest> unconfirmed_;  // see ConfirmCluster
+  std::map<HttpRequestId, ActorCall> actor_calls_;
   uint64_t turned_away_ = 0;  // because all places were taken
   uint64_t wrong_secrets_ = 0;
   std::function<void()> calls_finished_;

@@ -75,8 +75,8 @@ constexpr ConditionSpec kRows[] = {
      "Restart the host. `registryctl unregister TYPE KEY --force` frees the "
      "key, but not the thread."},
     {kSlowHandler, "slow_handler", kWarning, 30, "", kOnlyHostsKnow,
-     "Fix the method, or the service that it waits for. If a message causes "
-     "it, use `registryctl messages discard`."},
+     "Fix the method, or the service that it waits for. If work waits for "
+     "threads, add hosts."},
     {kHotKey, "hot_key", kWarning, 30, "", kOnlyHostsKnow,
      "Slow down the named caller, restrict its account, or spread the work "
      "over more keys. More hosts do not help."},

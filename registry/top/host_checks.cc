@@ -37,6 +37,39 @@ bool KeepsRefusing(const top::HostReport& report) {
              : report.refusals() == top::HostReport::LASTING;
 }
 
+// The HTTP front end reports this. Without `cluster`, the type is unknown.
+bool CallersGiveUp(const ClusterView& view, const top::Host& host) {
+  for (const NodeView& node : view.nodes) {
+    for (const top::FailingRequests& row : node.report.failing()) {
+      if (row.http() && row.client().empty() &&
+          row.error() == ToString(Error::kOutcomeUnknown) &&
+          (!view.detailed || row.detail().ends_with(" " + host.type()))) {
+        return true;
+      }
+    }
+  }
+  return false;
+}
+
+// A method may simply take long. That matters if calls suffer, or if its key is
+// so busy that they are about to. Release 1.6 does not report failing calls.
+bool MayHarmCallers(const ClusterView& view, const KeyView& one) {
+  const auto is_old = [](const NodeView& node) {
+    return node.member->status && node.report.uptime_micros() == 0;
+  };
+  const auto is_of_type = [&](const FailureView& failure) {
+    return failure.registry == one.host->type();
+  };
+  const double busy_micros = static_cast<double>(one.key->handler_micros()) *
+                             one.key->calls_per_second();
+  return DelaysWork(*one.key) || busy_micros >= kSaturatedMicrosPerSecond ||
+         KeepsRefusing(one.host->report()) ||
+         one.host->report().uptime_micros() == 0 ||
+         std::ranges::any_of(view.nodes, is_old) ||
+         std::ranges::any_of(view.failures, is_of_type) ||
+         CallersGiveUp(view, *one.host);
+}
+
 std::string HandlerText(const ClusterView& view, const KeyView& one) {
   return "The handler" + view.Named(" ", one.key->method()) + " of " +
          view.Actor(*one.host, *one.key);
@@ -52,7 +85,7 @@ void CheckHandlers(const ClusterView& view, Findings* found) {
     if (one.key->hung_micros() > 0) {
       found->Add(Condition::kHungHandler, HandlerText(view, one),
                  " has not returned for ", TopTimeText(one.key->hung_micros()));
-    } else if (IsSlow(*one.key) &&
+    } else if (IsSlow(*one.key) && MayHarmCallers(view, one) &&
                ++counts[{one.host->type(), one.key->method()}] == 1) {
       worst.push_back(one);
     }
@@ -63,6 +96,7 @@ void CheckHandlers(const ClusterView& view, Findings* found) {
     found->Add(Condition::kSlowHandler, HandlerText(view, one), " takes ",
                TopTimeText(key.handler_micros()),
                many ? ", and is slow for other keys too" : "",
+               CallersGiveUp(view, *one.host) ? "; HTTP callers give up" : "",
                key.message_wait_micros() >= kLongMessageWaitMicros
                    ? "; messages wait " + TopTimeText(key.message_wait_micros())
                    : view.Named("; its main caller is ", key.caller()));

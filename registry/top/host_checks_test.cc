@@ -98,6 +98,29 @@ TEST_F(HostChecksTest, SlowJobsMatterOnlyIfWorkWaits) {
       "is slow for other keys too; messages wait 9s.");
 }
 
+TEST_F(HostChecksTest, ALongMethodMattersOnlyIfCallsSuffer) {
+  const auto warns = [&] { return Warnings().starts_with("slow_handler"); };
+  key->set_calls_per_second(0.2F);
+  key->set_handler_micros(2'000'000);
+  load->set_uptime_micros(1);
+  EXPECT_TRUE(warns());  // with nodes of release 1.6
+  for (top::NodeReport& report : reports) report.set_uptime_micros(60'000'000);
+  Expect("");
+  load->set_uptime_micros(0);
+  EXPECT_TRUE(warns());  // on a host of release 1.6
+  load->set_uptime_micros(1);
+  key->set_calls_per_second(0.4F);
+  EXPECT_TRUE(warns());
+  key->set_calls_per_second(0.2F);
+  key->set_wait_micros(250'000);
+  EXPECT_TRUE(warns());
+  key->set_wait_micros(0);
+  top::CallerReport* caller = AddCaller(0, 1, "timeout");
+  EXPECT_TRUE(warns());
+  caller->mutable_failing(0)->set_registry("other");
+  EXPECT_FALSE(warns());
+}
+
 TEST_F(HostChecksTest, AJobHangsIfMessagesWaitOrAfterFiveMinutes) {
   load->set_uptime_micros(1);
   top::KeyLoad* job = AddJob("j1");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <vector>
 
 #include "registry/top/call_source.h"
@@ -16,6 +17,8 @@ constexpr int kReportTargetsMax = 8;
 constexpr uint32_t kIntervalMillisMax = 300'000;
 // A response lists hosts up to this size, and their keys up to half of it.
 constexpr size_t kListedBytesMax = 128 << 10;
+// Viewers ignore shorter waits of messages.
+constexpr uint64_t kBurstMicros = 5'000'000;
 
 // False for NaN too.
 bool IsRate(float rate) { return rate >= 0 && rate <= 1e9F; }
@@ -110,6 +113,92 @@ raft::Duration WaitBehind(const StateMachine& state, const std::string& name,
     since = std::min(since, waiting.begin()->second.first->waits_since());
   }
   return now - since;
+}
+
+// The due messages of one actor type.
+class Backlog {
+ public:
+  Backlog(const StateMachine& state, const std::string& name, ClusterTime now) {
+    const Revision type = state.TypeOf(name);
+    if (!state.messages().Has(type)) return;
+    int visits = 0;
+    std::string last_key;
+    Queue of_key;
+    complete_ = state.messages().ForEachAfter(
+        type, {}, [&](const std::string& key, const ActorMessage& message) {
+          if (message.IsDue(now)) {
+            if (key != last_key) of_key = {};
+            last_key = key;
+            of_key.Add(now - message.waits_since());
+            all_.Add(now - message.waits_since());
+            if (of_key.count > fullest_.count) fullest_ = of_key;
+          }
+          return ++visits < kVisitsMax;
+        });
+  }
+
+  // The type's hosts finish `per_second` messages, and `job` is a slow one.
+  bool EndsSoon(double per_second, const top::KeyLoad& job) const {
+    const double of_key =
+        1e6 / static_cast<double>(std::max<uint64_t>(job.handler_micros(), 1));
+    return complete_ && all_.EndsSoon(std::max(per_second, of_key)) &&
+           (fullest_.count < 2 || fullest_.EndsSoon(of_key));
+  }
+
+ private:
+  static constexpr int kVisitsMax = 20'000;
+  static constexpr double kInflowSeconds = 3;
+  static constexpr double kWaitSecondsMax = 120;
+
+  struct Queue {
+    double count = 0;
+    double inflow = 0;  // Per second.
+    double oldest_seconds = 0;
+
+    void Add(raft::Duration waited) {
+      const double seconds = static_cast<double>(waited.value()) / 1e6;
+      ++count;
+      if (seconds < kInflowSeconds) inflow += 1 / kInflowSeconds;
+      oldest_seconds = std::max(oldest_seconds, seconds);
+    }
+    // Half of the pace counts, because a host's rate includes its calls, and a
+    // handler's time excludes the commits.
+    bool EndsSoon(double pace) const {
+      return pace / 2 > inflow &&
+             oldest_seconds + count / (pace / 2 - inflow) <= kWaitSecondsMax;
+    }
+  };
+
+  Queue all_;
+  Queue fullest_;  // Of one key.
+  bool complete_ = true;
+};
+
+// A burst of messages is no trouble while the hosts work it off, so the viewer
+// does not get its waits. The pace of hosts on other nodes is unknown here.
+void ClearWaitsOfBursts(const StateMachine& state, ClusterTime now,
+                        top::NodeReport* out) {
+  std::map<std::string, double> paces;
+  for (const top::Host& host : out->hosts()) {
+    if (CallSource::FromWire(host.report().caller_session()).kind ==
+        CallSource::Kind::kMessages) {
+      paces[host.type()] += host.report().calls_per_second();
+    }
+  }
+  std::map<std::string, Backlog> backlogs;
+  for (top::Host& host : *out->mutable_hosts()) {
+    for (top::KeyLoad& key : *host.mutable_report()->mutable_keys()) {
+      if (key.hung_micros() > 0 || key.message_wait_micros() < kBurstMicros) {
+        continue;
+      }
+      const Backlog& backlog =
+          backlogs.try_emplace(host.type(), state, host.type(), now)
+              .first->second;
+      if (backlog.EndsSoon(paces[host.type()], key)) {
+        key.clear_message_wait_micros();
+      }
+    }
+  }
 }
 
 top::Host* ListHost(const StateMachine& state, const std::string& type,
@@ -212,6 +301,7 @@ void HostReports::AddTo(const StateMachine& state, raft::Time now,
     report.set_caller(NameOfCaller(state, report.caller_session()));
     bytes += host->ByteSizeLong();
   }
+  ClearWaitsOfBursts(state, cluster_time, out);
   size_t registered = 0;
   size_t visited = 0;
   for (const auto& [created, hosts] : state.registries()) {

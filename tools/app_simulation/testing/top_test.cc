@@ -185,6 +185,60 @@ TEST(TopTest, NamesASlowHandler) {
   });
 }
 
+// Calls a method of 1 s on ever new keys, and closes its side after `patience`.
+void CallOverHttp(const std::string& node, std::chrono::milliseconds patience) {
+  StopSignals stop;
+  for (int key = 0; !stop.WaitFor(seconds(1)); ++key) {
+    const int link = Dial(node.c_str(), kHttpPort);
+    const std::string request =
+        "POST /v1/calls/accounts/u" + std::to_string(key) +
+        "?method=update HTTP/1.1\r\nHost: " + AddressOf(node) +
+        "\r\nContent-Length: 4\r\n\r\n1000";
+    EXPECT_EQ(write(link, request.data(), request.size()), std::ssize(request));
+    sleep_for(patience);
+    shutdown(link, SHUT_WR);
+    std::array<char, 4'096> buffer{};
+    EXPECT_GT(read(link, buffer.data(), buffer.size()), 0);
+    close(link);
+  }
+}
+
+TEST(TopTest, ALongMethodIsHealthyUntilItsCallersGiveUp) {
+  RunDrill({}, [](Drill& drill) {
+    using std::chrono::milliseconds;
+    const std::string node = drill.leader();
+    drill.Start("patient", [node] { CallOverHttp(node, milliseconds(0)); });
+    drill.ExpectQuietFor(seconds(15));
+    drill.program("patient").Stop();
+    drill.Start("hasty", [node] { CallOverHttp(node, milliseconds(500)); });
+    sleep_for(seconds(5));
+    drill.ExpectWarning("slow_handler", {"accounts", "callers give up"});
+    drill.program("hasty").Stop();
+  });
+}
+
+TEST(TopTest, ABacklogOfMessagesMattersOnlyIfItLasts) {
+  RunDrill({}, [](Drill& drill) {
+    const auto send = [](int count, int keys, std::chrono::milliseconds pause) {
+      Client cluster;
+      const Actors accounts(cluster, "accounts");
+      for (int i = 0; i < count; ++i, sleep_for(pause)) {
+        const std::string key = "m" + std::to_string(i % keys);
+        EXPECT_EQ(accounts.Send(key, "update", "900").code, Code::kOk);
+      }
+    };
+    drill.program("teller").Stop();
+    sleep_for(seconds(5));
+    drill.Start("burst", [send] { send(120, 120, {}); });
+    drill.ExpectQuietFor(seconds(25));
+    drill.Start("steady",
+                [send] { send(50, 1, std::chrono::milliseconds(450)); });
+    sleep_for(seconds(8));
+    drill.ExpectWarning("slow_handler", {"accounts/m0", "messages wait"});
+    sleep_for(seconds(15));
+  });
+}
+
 TEST(TopTest, NamesAHungHandler) {
   RunDrill({}, [](Drill& drill) {
     drill.Call("shop",
