@@ -17,6 +17,11 @@ constexpr std::string_view kNoProgramMetrics =
     "The metrics do not distinguish programs.";
 constexpr std::string_view kNeedsNoAction = "A notice needs no action.";
 
+// For the rows that have no enumerator. Their checks find them by their kind.
+constexpr Condition AfterTheEnum(int offset) {
+  return static_cast<Condition>(static_cast<int>(kMainClient) + offset);
+}
+
 constexpr ConditionSpec kRows[] = {
     {kStatesDiffer, "states_differ", kCritical, 15, "RaregistryStatesDiffer",
      "",
@@ -145,6 +150,12 @@ constexpr ConditionSpec kRows[] = {
      "`--endpoints`."},
     {kMainClient, "main_client", kNotice, 30, "", kNeedsNoAction,
      "If you do not expect that load, treat it as a `flood`."},
+    {AfterTheEnum(1), "stuck_lock", kWarning, 15, "",
+     "The metrics do not distinguish locks.",
+     "Find out what the holder waits for, and restart it if it hangs."},
+    {AfterTheEnum(2), "name_expires", kNotice, 70, "", kNeedsNoAction,
+     "If the name should stay, renew it within a third of its TTL, or raise "
+     "the TTL."},
 };
 
 constexpr bool FollowsTheEnum() {

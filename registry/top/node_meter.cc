@@ -78,7 +78,15 @@ void Redact(const StateMachine& state, top::NodeReport* out) {
     row.clear_detail();
   }
   for (top::LostProgram& row : *out->mutable_lost_programs()) row.clear_name();
-  out->clear_lock_queues();
+  out->clear_expiring_names();
+  for (const top::LockQueue& row :
+       std::exchange(*out->mutable_lock_queues(), {})) {
+    if (!row.stuck()) continue;
+    top::LockQueue* kept = out->add_lock_queues();
+    kept->set_waiters(row.waiters());
+    kept->set_held_micros(row.held_micros());
+    kept->set_stuck(true);
+  }
 }
 
 class WindowedMeter final : public NodeMeter {
@@ -240,7 +248,7 @@ class WindowedMeter final : public NodeMeter {
     links_.OnSecond(now_);
     restarts_.OnSecond(now_);
     programs_.OnSecond(now_);
-    queues_.Step(node_.state(), now_);
+    queues_.OnSecond(node_, now_);
     if (now_ - window_begun_ < kMeterWindow) return;
     window_begun_ = now_;
     clients_.BeginWindow(now_);

@@ -52,12 +52,46 @@ bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
   if (found == renewed_.end()) {
     const uint64_t nonce = DigestOfNonce(open->nonce());
     found = renewed_.emplace(request.session, Renewals{nonce, now}).first;
+    if (!of_library) found->second.use = NoteUse(*open);
     sweep_owed_ += 2;  // so that the sweep outruns any stream of new sessions
   }
   Renewals& renewals = found->second;
   renewals.regular =
       of_library || (now - renewals.first).value() >= open->ttl().value() / 4;
   return renewals.regular;
+}
+
+uint64_t ProgramMeter::NoteUse(const Session& session) {
+  const Record* const record = session.FirstHolding(/*process=*/0);
+  if (record == nullptr || session.registration_count() != 1) return 0;
+  const ProgramIdentity* const identity = session.identity();
+  const std::string program = identity != nullptr && !identity->program.empty()
+                                  ? WithoutProcessId(DisplayName(*identity))
+                                  : "";
+  const std::string name = node_.state().NameOf(record->registry()) + "/" +
+                           std::string(record->key());
+  raft::Digest use;
+  use.AddText(program.empty() ? session.nonce() : program);
+  use.AddText(name);
+  if (const auto back = expiries_.find(use.value()); back != expiries_.end()) {
+    top::ExpiringName& row = back->second.row;
+    row.set_name(Ranking::Shortened(name));
+    row.set_program(Ranking::Shortened(program));
+    row.set_ttl_micros(session.ttl().value());
+  }
+  return use.value();
+}
+
+void ProgramMeter::OnExpired(const Renewals& renewals, raft::Time now) {
+  if (renewals.use == 0) return;
+  if (expiries_.size() == kLostProgramsMax &&
+      !expiries_.contains(renewals.use)) {
+    expiries_.erase(std::ranges::min_element(
+        expiries_, {}, [](const auto& one) { return one.second.at.back(); }));
+  }
+  Expiries& expiries = expiries_[renewals.use];
+  KeepRecent(now, &expiries.at);
+  expiries.renewed = renewals.regular;
 }
 
 void ProgramMeter::Sweep() {
@@ -113,6 +147,9 @@ void ProgramMeter::OnLost(const SessionDeparture& lost, raft::Time now) {
   const bool named = !lost.identity.program.empty();
   const bool disconnected = lost.cause == RemovalCause::kDisconnected;
   const bool regular = renewed != renewed_.end() && renewed->second.regular;
+  if (renewed != renewed_.end() && lost.cause == RemovalCause::kExpired) {
+    OnExpired(renewed->second, now);
+  }
   if (disconnected ? !named : !regular) return;
   if (!named && lost.cause != RemovalCause::kExpired) return;
   const Program program = named ? Program(Ranking::Shortened(WithoutProcessId(
@@ -141,9 +178,25 @@ void ProgramMeter::OnSecond(raft::Time now) {
   std::erase_if(losses_, [now](const auto& entry) {
     return now - entry.second.back().at > kEventMemory;
   });
+  std::erase_if(expiries_, [now](const auto& entry) {
+    return now - entry.second.at.back() > kEventMemory;
+  });
 }
 
 void ProgramMeter::AddTo(raft::Time now, top::NodeReport* out) const {
+  std::multimap<raft::Time, const Expiries*, std::greater<>> newest;
+  for (const auto& [use, expiries] : expiries_) {
+    if (expiries.renewed || expiries.row.name().empty()) continue;
+    newest.emplace(expiries.at.back(), &expiries);
+  }
+  for (const auto& [last, expiries] : newest) {
+    if (out->expiring_names_size() == kLostProgramRowsMax) break;
+    top::ExpiringName* row = out->add_expiring_names();
+    *row = expiries->row;
+    for (const raft::Time at : expiries->at) {
+      row->add_age_micros((now - at).value());
+    }
+  }
   // Only repeated losses warn, and only while the last one is recent.
   std::multimap<std::pair<bool, raft::Time>, const Program*, std::greater<>>
       worst;

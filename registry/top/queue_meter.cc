@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 #include <utility>
 
 #include "registry/top/ranking.h"
@@ -12,6 +13,29 @@ namespace {
 constexpr size_t kLockRowsMax = 20;
 // A pass over the most queues that a cluster can have takes 16 steps.
 constexpr size_t kQueuesPerStep = kQueuedMax / 16;
+// A waiter that times out leaves the queue until its next attempt.
+constexpr raft::Duration kWaiterPauseMax = raft::Millis(10'000);
+// A lock is stuck if it averaged a new holder every second for this long, and
+// has then kept one holder for as long.
+constexpr uint32_t kStuckLockSeconds = 20;
+
+// Most handovers of a busy lock need no queue, so only the history has them.
+size_t HoldersInHistory(const Node& node, Revision registry,
+                        const std::string& key, Revision after,
+                        Revision through) {
+  const Changes asked{.registry = node.state().NameOf(registry),
+                      .range = KeyRange::OfKey(key),
+                      .newest = 10 * kStuckLockSeconds,
+                      .through = through};
+  const ReadReply reply = node.history().ReadNewest(
+      asked, registry, /*bytes_max=*/1 << 20,
+      [](SessionId) -> const ProgramIdentity* { return nullptr; });
+  std::set<Revision> tokens;
+  for (const RegistrationChange& change : reply.changes) {
+    if (change.revision > after) tokens.insert(change.registration.revision);
+  }
+  return tokens.size();
+}
 
 }  // namespace
 
@@ -24,12 +48,17 @@ void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
     const Record* holder =
         queue == nullptr ? nullptr : state.HolderOf(lock.registry, lock.key);
     lock.waiters = holder == nullptr ? 0 : queue->size();
-    if (holder != nullptr &&
-        std::exchange(lock.token, holder->revision()) != holder->revision()) {
+    if (holder == nullptr) continue;
+    lock.awaited = now;
+    if (std::exchange(lock.token, holder->revision()) != holder->revision()) {
       lock.token_seen = now;
+      lock.earlier = applied_.empty() ? Revision() : applied_.front();
+      lock.stuck = false;
     }
   }
-  std::erase_if(longest_, [](const Lock& lock) { return lock.waiters == 0; });
+  std::erase_if(longest_, [now](const Lock& lock) {
+    return lock.waiters == 0 && now - lock.awaited > kWaiterPauseMax;
+  });
   std::ranges::stable_sort(longest_, std::greater(), &Lock::waiters);
 }
 
@@ -69,16 +98,41 @@ void QueueMeter::Scan(const StateMachine& state) {
 }
 
 void QueueMeter::Step(const StateMachine& state, raft::Time now) {
-  if (state.queued_count() == 0) return longest_.clear();
   Refresh(state, now);
+  if (state.queued_count() == 0) return;
   Scan(state);
   Refresh(state, now);  // for the holders of the new rows
+}
+
+void QueueMeter::OnSecond(const Node& node, raft::Time now) {
+  // Any other node may be applying old entries.
+  const raft::Raft& raft = node.raft();
+  const Revision applied = node.state().applied();
+  if (raft.role() == raft::Role::kLeader && raft.KnowsTermAt(applied) &&
+      raft.TermAt(applied) == raft.term()) {
+    applied_.push_back(applied);
+    if (applied_.size() > kStuckLockSeconds) applied_.pop_front();
+  } else {
+    applied_.clear();
+  }
+  Step(node.state(), now);
+  for (Lock& lock : longest_) {
+    if (lock.waiters == 0 || lock.earlier == Revision() ||
+        now - lock.token_seen < raft::Millis(1'000L * kStuckLockSeconds)) {
+      continue;
+    }
+    lock.stuck = HoldersInHistory(node, lock.registry, lock.key,
+                                  std::exchange(lock.earlier, {}),
+                                  lock.token) >= kStuckLockSeconds;
+    return;  // One search of the history is enough work for a turn.
+  }
 }
 
 void QueueMeter::AddTo(const StateMachine& state, raft::Time now,
                        top::NodeReport* out) {
   Step(state, now);
   for (const Lock& lock : longest_) {
+    if (lock.waiters == 0) break;
     const SessionId holder =
         state.HolderOf(lock.registry, lock.key)->pid().session;
     const ProgramIdentity* identity = state.FindIdentity(holder);
@@ -90,6 +144,7 @@ void QueueMeter::AddTo(const StateMachine& state, raft::Time now,
                         ? Ranking::Shortened(DisplayName(*identity))
                         : "session " + std::to_string(holder.value()));
     row->set_held_micros((now - lock.token_seen).value());
+    row->set_stuck(lock.stuck);
   }
 }
 

@@ -1,21 +1,23 @@
 // QueueMeter finds the longest queues for locks. Each step visits a bounded
 // number of queues, and no other names. A pass over many queues therefore takes
-// several steps, but the reported lengths are always current.
+// several steps, but the reported lengths are always current. The leader also
+// finds the locks that have stopped changing hands.
 #ifndef RAREGISTRY_REGISTRY_TOP_QUEUE_METER_H_
 #define RAREGISTRY_REGISTRY_TOP_QUEUE_METER_H_
 
 #include <cstddef>
+#include <deque>
 #include <string>
 #include <vector>
 
 #include "raregistry/registry/top/top.pb.h"
-#include "registry/state/state_machine.h"
+#include "registry/node/node.h"
 
 namespace raregistry::registry {
 
 class QueueMeter {
  public:
-  void Step(const StateMachine& state, raft::Time now);
+  void OnSecond(const Node& node, raft::Time now);
   // Also takes a step.
   void AddTo(const StateMachine& state, raft::Time now, top::NodeReport* out);
 
@@ -26,13 +28,19 @@ class QueueMeter {
     size_t waiters = 0;
     Revision token = {};
     raft::Time token_seen = {};
+    raft::Time awaited = {};  // when it last had a waiter
+    // The revision of shortly before `token_seen`; 0 if unknown or judged.
+    Revision earlier = {};
+    bool stuck = false;
   };
 
+  void Step(const StateMachine& state, raft::Time now);
   void Refresh(const StateMachine& state, raft::Time now);
   void Scan(const StateMachine& state);
   void Offer(Revision registry, const std::string& key, size_t waiters);
 
-  std::vector<Lock> longest_;  // the longest first
+  std::vector<Lock> longest_;     // the longest first
+  std::deque<Revision> applied_;  // in each recent second as the leader
   // Where the pass continues.
   Revision next_registry_;
   std::string next_key_;

@@ -5,6 +5,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <utility>
 #include <vector>
@@ -153,6 +154,41 @@ void CheckLostPrograms(const ClusterView& view, Findings* found) {
   }
 }
 
+Condition ConditionOfKind(std::string_view kind) {
+  return std::ranges::find(AllConditions(), kind, &ConditionSpec::kind)
+      ->condition;
+}
+
+void CheckStuckLocks(const ClusterView& view, Findings* found) {
+  if (view.leading == nullptr) return;
+  for (const top::LockQueue& lock : view.leading->report.lock_queues()) {
+    if (!lock.stuck()) continue;
+    found->Add(
+        ConditionOfKind("stuck_lock"),
+        view.Named("The lock ", lock.registry() + "/" + lock.key(), "A lock"),
+        " used to change hands constantly, but ",
+        view.Named("", lock.holder(), "one holder"), " has now held it for ",
+        TopTimeText(lock.held_micros()), "; ", lock.waiters(),
+        lock.waiters() == 1 ? " waiter is" : " waiters are", " in its queue");
+  }
+}
+
+// This is only a notice, because a node cannot tell a slow heartbeat from a
+// periodic job that leaves its lock to the TTL.
+void CheckExpiringNames(const ClusterView& view, Findings* found) {
+  if (view.leading == nullptr) return;
+  for (const top::ExpiringName& row : view.leading->report.expiring_names()) {
+    const std::string text = RepeatsText(
+        {row.age_micros().begin(), row.age_micros().end()}, kRepeatsMin);
+    if (text.empty()) continue;
+    found->Add(ConditionOfKind("name_expires"),
+               view.Named("The name ", row.name(), "A name"), " has expired",
+               text, "; ", view.Named("", row.program(), "the same session"),
+               " registers it again, but does not renew it within its TTL of ",
+               TopTimeText(row.ttl_micros()));
+  }
+}
+
 // Whether NodeReport::refused_per_second counts these refusals.
 bool IsRefusalForLoad(const FailingRequests& row) {
   return row.cause() == FailingRequests::OVERLOAD ||
@@ -248,7 +284,9 @@ void ReportFailing(const ClusterView& view, const NodeView& node,
   const std::string client =
       view.Named(row.http() ? "the HTTP client " : "the client ", row.client(),
                  row.http() ? "an HTTP client" : "a client") +
-      view.Named(" of the account ", row.account());
+      // A node reports "?" if the credentials belong to no account.
+      (row.account() == "?" ? ""
+                            : view.Named(" of the account ", row.account()));
   const bool is_slow = row.per_second() < 1;
   const std::string pace =
       absl::StrCat(" (", Rate(row.per_second() * (is_slow ? 60.0F : 1.0F)),
@@ -332,6 +370,8 @@ void CheckSymptoms(const ClusterView& view, Findings* found) {
   for (const NodeView& node : view.nodes) CheckRestartsOf(view, node, found);
   CheckUnplannedElections(view, found);
   CheckLostPrograms(view, found);
+  CheckStuckLocks(view, found);
+  CheckExpiringNames(view, found);
   // These explain the nodes' refusals, so no client is to blame.
   const bool explained = found->Has(Condition::kNoLeader) ||
                          found->Has(Condition::kMemory) ||

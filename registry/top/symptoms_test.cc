@@ -196,7 +196,7 @@ TEST_F(SymptomsTest, AWrongSecret) {
     Pass(50);
     world.Close(shop.link);
   });
-  ExpectThenClear("denied: n1 keeps denying requests of the client shop");
+  ExpectThenClear("denied: n1 keeps denying requests of the client shop \\(");
 }
 
 TEST_F(SymptomsTest, ALimitKeepsRefusing) {
@@ -396,6 +396,58 @@ TEST_F(SymptomsTest, ContentionAndOccasionalErrorsAreHealthy) {
                   ContainsRegex(R"("failed_per_second":[45],"age_us":1[45])"),
                   ContainsRegex(R"("registry":"locks","key":"k","waiters":60,)"
                                 R"("holder":"holder@h","held_us":1[12])")));
+}
+
+TEST_F(SymptomsTest, ABusyLockIsStuckButALeadersLockIsNot) {
+  Start();
+  App shop = Open("shop");
+  App rival = Open("rival");
+  const auto change_hands = [&](const std::string& key) {
+    EXPECT_EQ(Do(&rival, Register{"locks", key}), Error::kOk);
+    EXPECT_EQ(Do(&rival, Unregister{"locks", key}), Error::kOk);
+  };
+  // The leader's lock has had as many holders, but not recently.
+  Repeat(5, [&] { change_hands("leader"); });
+  Pass(17'000);
+  Repeat(5, [&] { change_hands("ledger"); });
+  for (const std::string key : {"leader", "ledger"}) {
+    Do(&shop, Register{"locks", key});
+    Do(&rival, Claim{"locks", key});
+  }
+  Pass(12'000);
+  Do(&rival, Unregister{"locks", "ledger"});  // It times out, and tries again.
+  EXPECT_EQ(Warnings(), "");
+  Pass(2'000);
+  Do(&rival, Claim{"locks", "ledger"});
+  Pass(8'000);
+  EXPECT_THAT(Warnings(),
+              testing::MatchesRegex("stuck_lock: The lock locks/ledger [^\n]* "
+                                    "shop@h has [^\n]*; 1 waiter [^\n]*\n"));
+  EXPECT_THAT(Warnings('g'), HasSubstr("stuck_lock: A lock used to"));
+  Do(&shop, Unregister{"locks", "ledger"});
+  Do(&shop, Claim{"locks", "ledger"});
+  EXPECT_EQ(Warnings(), "");
+}
+
+TEST_F(SymptomsTest, ANameThatKeepsExpiringIsANoticeButDeduplicationIsNot) {
+  Start();
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_TRUE(Summary().notices.empty());
+    App shop = Open("shop", 1'000);
+    Do(&shop, Register{"locks", "payments"});
+    Renew(shop);  // as part of the registration
+    Renew(Hold("dedup", 1'000));
+    Pass(2'000);
+  }
+  const TopSummary summary = Summary();
+  EXPECT_TRUE(summary.warnings.empty());
+  ASSERT_EQ(summary.notices.size(), 1U);
+  EXPECT_EQ(summary.notices[0].kind(), "name_expires");
+  EXPECT_THAT(summary.notices[0].text,
+              ContainsRegex("locks/payments has expired 3 times.*shop@h"));
+  EXPECT_TRUE(Summary('g').notices.empty());
+  Pass(15'000);
+  EXPECT_TRUE(Summary().notices.empty());
 }
 
 TEST(FailureCauseTest, NamesEachLimit) {
