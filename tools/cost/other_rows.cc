@@ -328,8 +328,12 @@ void LockQueuesAndViewer(World* world, int size) {
   }
   world->Send(waiter, registry::Claim{kUnique, keys.back(), "v", 1});
   world->Measure();
-  world->LetPass(raft::Millis(17'000));
-  world->Wait();
+  // An idle node has no turns of its own, so it searches when a viewer asks.
+  for (int second = 0; second < 16; ++second) {
+    world->Send(holder, registry::StatusRequest{.top = true});
+    world->LetPass(raft::Millis(1'000));
+    world->Wait();
+  }
   const auto has_longest = [](const registry::ClientResponse& response) {
     top::NodeReport report;
     CHECK(report.ParseFromString(
