@@ -116,11 +116,23 @@ class NodeChecks {
                " members responded");
   }
 
+  // A majority that keeps dying together leaves no witness of its restarts, and
+  // each new leader has only just missed the other members.
+  bool MajorityHasJustCrashed() const {
+    return HoldsForAMajority([](const NodeView& node) {
+             return node.report.has_upkeep() &&
+                    node.report.upkeep().running_micros() < kElectionMicros;
+           }) &&
+           std::ranges::any_of(view_.nodes, [](const NodeView& node) {
+             return node.report.elections_size() > 0;
+           });
+  }
+
   // Whether the leader has lost contact with the member so recently that the
   // member may only be restarting.
   bool MayBeRestarting(const NodeView& node) const {
     if (view_.leading == nullptr || !view_.leading->has_report ||
-        !HoldsForAMajority(HasResponded)) {
+        !HoldsForAMajority(HasResponded) || MajorityHasJustCrashed()) {
       return false;
     }
     const top::NodeReport& report = view_.leading->report;
