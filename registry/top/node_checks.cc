@@ -121,7 +121,7 @@ class NodeChecks {
   bool MajorityHasJustCrashed() const {
     return HoldsForAMajority([](const NodeView& node) {
              return node.report.has_upkeep() &&
-                    node.report.upkeep().running_micros() < kElectionMicros;
+                    node.report.uptime_micros() < kElectionMicros;
            }) &&
            std::ranges::any_of(view_.nodes, [](const NodeView& node) {
              return node.report.elections_size() > 0;
