@@ -20,6 +20,9 @@ constexpr size_t kStreakPauseMax = 25;
 // A client retries one refused request for 5 s, which is not sustained.
 constexpr size_t kBadSecondsMin = 5;
 constexpr size_t kBadSpanSecondsMin = 8;
+// Nobody retries a denial. A denied program soon fails at another node, where
+// it checks the registry's kind, and both streaks together must fit into 15 s.
+constexpr size_t kDeniedSpanSecondsMin = 5;
 constexpr size_t kChainSecondsMax = 30;
 constexpr uint64_t kFailuresByChance = 2;
 // A second is bad if one of so many requests fails. A short-lived program sends
@@ -134,8 +137,11 @@ bool FailureMeter::Streak::FailsOften(bool by_share) const {
     if (bad++ == 0) newest_bad = i;
     oldest_bad = i;
   }
+  const size_t span_min = error == Error::kPermissionDenied
+                              ? kDeniedSpanSecondsMin
+                              : kBadSpanSecondsMin;
   if (recent_excess <= 0 || bad < kBadSecondsMin ||
-      oldest_bad - newest_bad < kBadSpanSecondsMin) {
+      oldest_bad - newest_bad < span_min) {
     return false;
   }
   Second chain = SumOfLast(oldest_bad);
