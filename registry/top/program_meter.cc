@@ -52,7 +52,6 @@ bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
   if (found == renewed_.end()) {
     const uint64_t nonce = DigestOfNonce(open->nonce());
     found = renewed_.emplace(request.session, Renewals{nonce, now}).first;
-    if (!of_library) found->second.use = NoteUse(*open);
     sweep_owed_ += 2;  // so that the sweep outruns any stream of new sessions
   }
   Renewals& renewals = found->second;
@@ -61,37 +60,38 @@ bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
   return renewals.regular;
 }
 
-uint64_t ProgramMeter::NoteUse(const Session& session) {
-  const Record* const record = session.FirstHolding(/*process=*/0);
-  if (record == nullptr || session.registration_count() != 1) return 0;
-  const ProgramIdentity* const identity = session.identity();
-  const std::string program = identity != nullptr && !identity->program.empty()
-                                  ? WithoutProcessId(DisplayName(*identity))
-                                  : "";
-  const std::string name = node_.state().NameOf(record->registry()) + "/" +
-                           std::string(record->key());
+// A session's number is the index of the entry that opened it. For an HTTP
+// session, that entry also registers its first name.
+void ProgramMeter::OnExpired(const SessionDeparture& lost, bool renewed,
+                             raft::Time now) {
+  const Revision opened(lost.session.value());
+  if (lost.names != 1 || opened <= node_.raft().base().index) return;
+  const std::optional<Command> command =
+      DecodeCommand(node_.raft().entry(opened).payload.view());
+  const auto* act =
+      command ? std::get_if<ActFor>(&command->operation) : nullptr;
+  if (act == nullptr || !act->ttl.has_value()) return;
+  const auto* first = std::get_if<Register>(&act->what);
+  if (first == nullptr) return;
+  const std::string name = first->registry + "/" + first->key;
+  const std::string program =
+      lost.identity.program.empty()
+          ? ""
+          : WithoutProcessId(DisplayName(lost.identity));
   raft::Digest use;
-  use.AddText(program.empty() ? session.nonce() : program);
+  use.AddText(program.empty() ? act->nonce : program);
   use.AddText(name);
-  if (const auto back = expiries_.find(use.value()); back != expiries_.end()) {
-    top::ExpiringName& row = back->second.row;
-    row.set_name(Ranking::Shortened(name));
-    row.set_program(Ranking::Shortened(program));
-    row.set_ttl_micros(session.ttl().value());
-  }
-  return use.value();
-}
-
-void ProgramMeter::OnExpired(const Renewals& renewals, raft::Time now) {
-  if (renewals.use == 0) return;
   if (expiries_.size() == kLostProgramsMax &&
-      !expiries_.contains(renewals.use)) {
+      !expiries_.contains(use.value())) {
     expiries_.erase(std::ranges::min_element(
         expiries_, {}, [](const auto& one) { return one.second.at.back(); }));
   }
-  Expiries& expiries = expiries_[renewals.use];
+  Expiries& expiries = expiries_[use.value()];
   KeepRecent(now, &expiries.at);
-  expiries.renewed = renewals.regular;
+  expiries.renewed = renewed;
+  expiries.row.set_name(Ranking::Shortened(name));
+  expiries.row.set_program(Ranking::Shortened(program));
+  expiries.row.set_ttl_micros(act->ttl->value());
 }
 
 void ProgramMeter::Sweep() {
@@ -147,9 +147,7 @@ void ProgramMeter::OnLost(const SessionDeparture& lost, raft::Time now) {
   const bool named = !lost.identity.program.empty();
   const bool disconnected = lost.cause == RemovalCause::kDisconnected;
   const bool regular = renewed != renewed_.end() && renewed->second.regular;
-  if (renewed != renewed_.end() && lost.cause == RemovalCause::kExpired) {
-    OnExpired(renewed->second, now);
-  }
+  if (lost.cause == RemovalCause::kExpired) OnExpired(lost, regular, now);
   if (disconnected ? !named : !regular) return;
   if (!named && lost.cause != RemovalCause::kExpired) return;
   const Program program = named ? Program(Ranking::Shortened(WithoutProcessId(
@@ -186,7 +184,7 @@ void ProgramMeter::OnSecond(raft::Time now) {
 void ProgramMeter::AddTo(raft::Time now, top::NodeReport* out) const {
   std::multimap<raft::Time, const Expiries*, std::greater<>> newest;
   for (const auto& [use, expiries] : expiries_) {
-    if (expiries.renewed || expiries.row.name().empty()) continue;
+    if (expiries.renewed || expiries.at.size() < 2) continue;
     newest.emplace(expiries.at.back(), &expiries);
   }
   for (const auto& [last, expiries] : newest) {

@@ -1,5 +1,5 @@
 // ProgramMeter remembers which programs have recently lost a session with names
-// while this node led. It keeps 40 bytes for each session that it has seen
+// while this node led. It keeps 32 bytes for each session that it has seen
 // renewed, and bounded tables of programs and of names that have expired.
 #ifndef RAREGISTRY_REGISTRY_TOP_PROGRAM_METER_H_
 #define RAREGISTRY_REGISTRY_TOP_PROGRAM_METER_H_
@@ -46,12 +46,11 @@ class ProgramMeter {
     uint64_t nonce_digest = 0;
     raft::Time first;
     bool regular = false;
-    uint64_t use = 0;  // see NoteUse
   };
   struct Expiries {
     std::vector<raft::Time> at;
-    bool renewed = false;   // the last session
-    top::ExpiringName row;  // empty until the name comes back
+    bool renewed = false;  // the last session
+    top::ExpiringName row;
   };
   struct Loss {
     SessionId session;
@@ -63,10 +62,7 @@ class ProgramMeter {
 
   // The nonce's digest if that entry ends an HTTP session, and otherwise 0.
   uint64_t SessionEndedBy(Revision index, bool of_hold) const;
-  // Returns a digest of the session's only name, and of its program or else its
-  // nonce; or 0.
-  uint64_t NoteUse(const Session& session);
-  void OnExpired(const Renewals& renewals, raft::Time now);
+  void OnExpired(const SessionDeparture& lost, bool renewed, raft::Time now);
   void Sweep();
 
   const Node& node_;
@@ -76,7 +72,7 @@ class ProgramMeter {
   size_t sweep_owed_ = 0;
   std::vector<uint64_t> ended_twice_;  // in this turn; see OnNoSession
   std::map<Program, std::vector<Loss>> losses_;
-  std::map<uint64_t, Expiries> expiries_;  // by Renewals::use
+  std::map<uint64_t, Expiries> expiries_;  // by name and holder
 };
 
 }  // namespace raregistry::registry

@@ -431,12 +431,19 @@ TEST_F(SymptomsTest, ABusyLockIsStuckButALeadersLockIsNot) {
 
 TEST_F(SymptomsTest, ANameThatKeepsExpiringIsANoticeButDeduplicationIsNot) {
   Start();
+  App front = Open("front");
+  // A PUT that opens its session sends no keep-alive.
+  const auto put = [&](const std::string& program, const std::string& key) {
+    const ActFor open{.nonce = "the-session-name-of-" + program,
+                      .ttl = raft::Millis(1'000),
+                      .what = Register{"locks", key},
+                      .identity = {"h", program}};
+    EXPECT_EQ(Do(&front, open), Error::kOk);
+  };
   for (int i = 0; i < 3; ++i) {
     EXPECT_TRUE(Summary().notices.empty());
-    App shop = Open("shop", 1'000);
-    Do(&shop, Register{"locks", "payments"});
-    Renew(shop);  // as part of the registration
-    Renew(Hold("dedup", 1'000));
+    put("shop", "payments");
+    put("dedup", std::to_string(i));
     Pass(2'000);
   }
   const TopSummary summary = Summary();
