@@ -124,7 +124,7 @@ class Runner:
         timeout = min(self.timeout, _EXIT_WAIT) if at_exit else self.timeout
         # Daemon threads that are woken during the exit would only print tracebacks.
         try:
-            crashed = at_exit and _exit.is_crashing()
+            crashed = at_exit and timeout >= _EXIT_WAIT and _exit.is_crashing()
             self.start(_Close(timeout, lambda *_: done(), not at_exit, crashed))
         except Unavailable:  # there is no thread, and so nothing to close
             done()
