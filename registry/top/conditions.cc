@@ -17,11 +17,6 @@ constexpr std::string_view kNoProgramMetrics =
     "The metrics do not distinguish programs.";
 constexpr std::string_view kNeedsNoAction = "A notice needs no action.";
 
-// For the rows that have no enumerator. Their checks find them by their kind.
-constexpr Condition AfterTheEnum(int offset) {
-  return static_cast<Condition>(static_cast<int>(kMainClient) + offset);
-}
-
 constexpr ConditionSpec kRows[] = {
     {kStatesDiffer, "states_differ", kCritical, 15, "RaregistryStatesDiffer",
      "",
@@ -73,6 +68,9 @@ constexpr ConditionSpec kRows[] = {
     {kLostLeases, "lost_leases", kWarning, 70, "", kNoProgramMetrics,
      "Find out why the program crashes, pauses or loses its network, or give "
      "it a longer lease."},
+    {kStuckLock, "stuck_lock", kWarning, 15, "",
+     "The metrics do not distinguish locks.",
+     "Find out what the holder waits for, and restart it if it hangs."},
     {kNoHost, "no_host", kCritical, 15, "RaregistryMessagesWaiting", "",
      "Start or restart the type's hosts. If the type is retired, stop its "
      "callers, and use `registryctl messages discard`."},
@@ -148,14 +146,13 @@ constexpr ConditionSpec kRows[] = {
     {kOutOfReach, "out_of_reach", kNotice, 15, "", kNeedsNoAction,
      "Reach a node of release 1.7 or later, or add these members to "
      "`--endpoints`."},
-    {kMainClient, "main_client", kNotice, 30, "", kNeedsNoAction,
-     "If you do not expect that load, treat it as a `flood`."},
-    {AfterTheEnum(1), "stuck_lock", kWarning, 15, "",
-     "The metrics do not distinguish locks.",
-     "Find out what the holder waits for, and restart it if it hangs."},
-    {AfterTheEnum(2), "name_expires", kNotice, 70, "", kNeedsNoAction,
+    {kNameExpires, "name_expires", kNotice, 70, "", kNeedsNoAction,
      "If the name should stay, renew it within a third of its TTL, or raise "
      "the TTL."},
+    {kLongHandler, "long_handler", kNotice, 30, "", kNeedsNoAction,
+     "If callers time out, treat it as a `slow_handler`."},
+    {kMainClient, "main_client", kNotice, 30, "", kNeedsNoAction,
+     "If you do not expect that load, treat it as a `flood`."},
 };
 
 constexpr bool FollowsTheEnum() {

@@ -33,6 +33,7 @@ enum class Condition : uint8_t {
   kRepeatedElections,
   kProgramRestarts,
   kLostLeases,
+  kStuckLock,
   kNoHost,
   kHungHandler,
   kSlowHandler,
@@ -58,6 +59,8 @@ enum class Condition : uint8_t {
   kNotQueried,
   kRelayed,
   kOutOfReach,
+  kNameExpires,
+  kLongHandler,
   kMainClient,
 };
 

@@ -80,15 +80,25 @@ void CheckHandlers(const ClusterView& view, Findings* found) {
   using Method = std::pair<std::string, std::string>;
   std::map<Method, size_t> counts;
   std::vector<KeyView> worst;
+  std::map<Method, KeyView> harmless;
   for (const KeyView& one : view.keys) {
     if (IsHarmlessJob(one)) continue;
     if (one.key->hung_micros() > 0) {
       found->Add(Condition::kHungHandler, HandlerText(view, one),
                  " has not returned for ", TopTimeText(one.key->hung_micros()));
-    } else if (IsSlow(*one.key) && MayHarmCallers(view, one) &&
-               ++counts[{one.host->type(), one.key->method()}] == 1) {
-      worst.push_back(one);
+    } else if (IsSlow(*one.key)) {
+      const Method method(one.host->type(), one.key->method());
+      if (!MayHarmCallers(view, one)) {
+        harmless.emplace(method, one);
+      } else if (++counts[method] == 1) {
+        worst.push_back(one);
+      }
     }
+  }
+  for (const auto& [method, one] : harmless) {
+    if (counts.contains(method)) continue;
+    found->Add(Condition::kLongHandler, HandlerText(view, one), " takes ",
+               TopTimeText(one.key->handler_micros()));
   }
   for (const KeyView& one : worst) {
     const top::KeyLoad& key = *one.key;

@@ -105,6 +105,7 @@ TEST_F(HostChecksTest, ALongMethodMattersOnlyIfCallsSuffer) {
   load->set_uptime_micros(1);
   EXPECT_TRUE(warns());  // with nodes of release 1.6
   for (top::NodeReport& report : reports) report.set_uptime_micros(60'000'000);
+  EXPECT_TRUE(Notices().starts_with("long_handler"));
   Expect("");
   load->set_uptime_micros(0);
   EXPECT_TRUE(warns());  // on a host of release 1.6

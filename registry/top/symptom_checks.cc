@@ -154,17 +154,12 @@ void CheckLostPrograms(const ClusterView& view, Findings* found) {
   }
 }
 
-Condition ConditionOfKind(std::string_view kind) {
-  return std::ranges::find(AllConditions(), kind, &ConditionSpec::kind)
-      ->condition;
-}
-
 void CheckStuckLocks(const ClusterView& view, Findings* found) {
   if (view.leading == nullptr) return;
   for (const top::LockQueue& lock : view.leading->report.lock_queues()) {
     if (!lock.stuck()) continue;
     found->Add(
-        ConditionOfKind("stuck_lock"),
+        Condition::kStuckLock,
         view.Named("The lock ", lock.registry() + "/" + lock.key(), "A lock"),
         " used to change hands constantly, but ",
         view.Named("", lock.holder(), "one holder"), " has now held it for ",
@@ -181,7 +176,7 @@ void CheckExpiringNames(const ClusterView& view, Findings* found) {
     const std::string text = RepeatsText(
         {row.age_micros().begin(), row.age_micros().end()}, kRepeatsMin);
     if (text.empty()) continue;
-    found->Add(ConditionOfKind("name_expires"),
+    found->Add(Condition::kNameExpires,
                view.Named("The name ", row.name(), "A name"), " has expired",
                text, "; ", view.Named("", row.program(), "the same session"),
                " registers it again, but does not renew it within its TTL of ",
