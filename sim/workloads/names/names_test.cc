@@ -29,6 +29,7 @@ void RunWell(const Scenario& scenario, Sums* sums) {
                   << ToText(scenario);
   }
   for (const auto& [name, value] : result.faults) (*sums)[name] += value;
+  for (const auto& [name, value] : result.counts) (*sums)[name] += value;
 }
 
 absl::StatusOr<ScenarioFile> ReadKept(const std::string& path) {
