@@ -184,8 +184,9 @@ void FailureMeter::OnRequests(const Sender& sender, uint64_t writes,
   }
   for (const FailureCause limit : kFinalLimits) {
     for (auto& [first, streak] : streaks_[limit]) {
-      if (streak.sender.name == sender.name)
+      if (streak.sender.name == sender.name) {
         streak.seconds[0].requests += writes;
+      }
     }
   }
 }

@@ -292,8 +292,9 @@ void HostReports::AddTo(const StateMachine& state, raft::Time now,
     for (top::KeyLoad& key : *report.mutable_keys()) {
       key.set_caller(NameOfCaller(state, key.caller_session()));
       // A shortened key finds no messages.
-      if (key.hung_micros() == 0 || key.key().size() > Ranking::kTextBytesMax)
+      if (key.hung_micros() == 0 || key.key().size() > Ranking::kTextBytesMax) {
         continue;
+      }
       key.set_message_wait_micros(
           1 +
           WaitBehind(state, report.type(), key.key(), cluster_time).value());

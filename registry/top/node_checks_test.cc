@@ -82,8 +82,9 @@ TEST_F(NodeChecksTest, ATransferIsOnlyANotice) {
   Expect("");
   EXPECT_EQ(Notices(), "election: The voters are electing a leader.");
   // One node that keeps restarting cannot hide the outage.
-  for (const size_t node : {0, 1})
+  for (const size_t node : {0, 1}) {
     Upkeep(node).set_leaderless_micros(3'000'000);
+  }
   EXPECT_TRUE(Warnings().starts_with("no_leader")) << Warnings();
 }
 

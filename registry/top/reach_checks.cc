@@ -31,8 +31,9 @@ void CheckReach(const ClusterView& view, Findings* found) {
   std::vector<std::string> relayed;
   std::vector<std::string> unseen;
   for (const NodeView& node : view.nodes) {
-    if (node.member->relay == RelayOutcome::kRelayed)
+    if (node.member->relay == RelayOutcome::kRelayed) {
       relayed.push_back(node.name);
+    }
     if (IsOutOfReach(view, node)) unseen.push_back(node.name);
     if (node.member->relay != RelayOutcome::kBlocked) continue;
     found->Add(Condition::kUnreachable, node.name, " does not respond",

@@ -65,8 +65,9 @@ raft::Duration WaitBehindDelivery(const MessageStore& store, Revision type,
   store.ForEachAfter(type, {*actor.key, actor.first->id},
                      [&](const std::string& key, const ActorMessage& next) {
                        if (key != *actor.key) return false;
-                       if (next.IsDue(now))
+                       if (next.IsDue(now)) {
                          longest = std::max(longest, now - next.waits_since());
+                       }
                        return ++visits < kVisitsMax;
                      });
   return longest;

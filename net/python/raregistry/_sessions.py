@@ -401,7 +401,9 @@ class Sessions:
         yield from self._clock.sleep(RETRY_PAUSE)
         request = self._request(session.path, opens=False, stream=False)
         try:
-            reply = yield from self._nodes.send(request, self._nodes.releases, RETRY_PAUSE)
+            reply = yield from self._nodes.send(
+                request, self._nodes.releases, RETRY_PAUSE
+            )
         except Error:
             return True
         return not reply.refused("session_expired")
