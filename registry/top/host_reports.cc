@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <set>
 #include <vector>
 
 #include "registry/top/call_source.h"
@@ -118,35 +119,37 @@ raft::Duration WaitBehind(const StateMachine& state, const std::string& name,
 // The due messages of one actor type.
 class Backlog {
  public:
-  Backlog(const StateMachine& state, const std::string& name, ClusterTime now) {
+  // Visits only the actors that have due messages, and spends one of `visits`
+  // on each message.
+  Backlog(const StateMachine& state, const std::string& name, ClusterTime now,
+          int* visits) {
+    const MessageStore& messages = state.messages();
     const Revision type = state.TypeOf(name);
-    if (!state.messages().Has(type)) return;
-    int visits = 0;
-    std::string last_key;
-    Queue of_key;
-    complete_ = state.messages().ForEachAfter(
-        type, {}, [&](const std::string& key, const ActorMessage& message) {
-          if (message.IsDue(now)) {
-            if (key != last_key) of_key = {};
-            last_key = key;
-            of_key.Add(now - message.waits_since());
-            all_.Add(now - message.waits_since());
-            if (of_key.count > fullest_.count) fullest_ = of_key;
-          }
-          return ++visits < kVisitsMax;
-        });
+    if (!messages.Has(type)) return;
+    running_ = messages.ActorsIn(type, MessageStore::kTaken).size();
+    std::set<std::string_view> seen;
+    for (size_t i = 0; i<MessageStore::kLines&& * visits> 0; ++i) {
+      const auto line = static_cast<MessageStore::Line>(i);
+      for (const auto& [position, actor] : messages.ActorsIn(type, line)) {
+        if (*visits <= 0 || !actor.first->IsDue(now)) break;
+        if (!seen.insert(*actor.key).second) continue;
+        AddActor(messages, type, *actor.key, now, visits);
+      }
+    }
+    complete_ = *visits > 0;
   }
 
   // The type's hosts finish `per_second` messages, and `job` is a slow one.
   bool EndsSoon(double per_second, const top::KeyLoad& job) const {
     const double of_key =
         1e6 / static_cast<double>(std::max<uint64_t>(job.handler_micros(), 1));
-    return complete_ && all_.EndsSoon(std::max(per_second, of_key)) &&
+    const double of_threads =
+        of_key * static_cast<double>(std::max<size_t>(running_, 1));
+    return complete_ && all_.EndsSoon(std::max(per_second, of_threads)) &&
            (fullest_.count < 2 || fullest_.EndsSoon(of_key));
   }
 
  private:
-  static constexpr int kVisitsMax = 20'000;
   static constexpr double kInflowSeconds = 3;
   static constexpr double kWaitSecondsMax = 120;
 
@@ -169,13 +172,30 @@ class Backlog {
     }
   };
 
+  void AddActor(const MessageStore& messages, Revision type,
+                const std::string& key, ClusterTime now, int* visits) {
+    Queue of_key;
+    messages.ForEachAfter(
+        type, {.key = key},
+        [&](const std::string& owner, const ActorMessage& message) {
+          if (owner != key) return false;
+          if (message.IsDue(now)) {
+            of_key.Add(now - message.waits_since());
+            all_.Add(now - message.waits_since());
+          }
+          return --*visits > 0;
+        });
+    if (of_key.count > fullest_.count) fullest_ = of_key;
+  }
+
   Queue all_;
-  Queue fullest_;  // Of one key.
+  Queue fullest_;       // Of one key.
+  size_t running_ = 0;  // The actors whose messages a host has taken.
   bool complete_ = true;
 };
 
 // A burst of messages is no trouble while the hosts work it off, so the viewer
-// does not get its waits. The pace of hosts on other nodes is unknown here.
+// does not get its waits.
 void ClearWaitsOfBursts(const StateMachine& state, ClusterTime now,
                         top::NodeReport* out) {
   std::map<std::string, double> paces;
@@ -186,13 +206,14 @@ void ClearWaitsOfBursts(const StateMachine& state, ClusterTime now,
     }
   }
   std::map<std::string, Backlog> backlogs;
+  int visits = 20'000;  // For all types together.
   for (top::Host& host : *out->mutable_hosts()) {
     for (top::KeyLoad& key : *host.mutable_report()->mutable_keys()) {
       if (key.hung_micros() > 0 || key.message_wait_micros() < kBurstMicros) {
         continue;
       }
       const Backlog& backlog =
-          backlogs.try_emplace(host.type(), state, host.type(), now)
+          backlogs.try_emplace(host.type(), state, host.type(), now, &visits)
               .first->second;
       if (backlog.EndsSoon(paces[host.type()], key)) {
         key.clear_message_wait_micros();

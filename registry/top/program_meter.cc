@@ -83,8 +83,11 @@ void ProgramMeter::OnExpired(const SessionDeparture& lost, bool renewed,
   use.AddText(name);
   if (expiries_.size() == kLostProgramsMax &&
       !expiries_.contains(use.value())) {
-    expiries_.erase(std::ranges::min_element(
-        expiries_, {}, [](const auto& one) { return one.second.at.back(); }));
+    // Names that expire only once must not displace one that keeps expiring.
+    expiries_.erase(
+        std::ranges::min_element(expiries_, {}, [](const auto& one) {
+          return std::pair(one.second.at.size() > 1, one.second.at.back());
+        }));
   }
   Expiries& expiries = expiries_[use.value()];
   KeepRecent(now, &expiries.at);

@@ -42,22 +42,28 @@ size_t HoldersInHistory(const Node& node, Revision registry,
 void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
   for (Lock& lock : longest_) {
     const auto registry = state.registries().find(lock.registry);
-    const Registry::Places* queue = registry == state.registries().end()
-                                        ? nullptr
-                                        : registry->second.FindQueue(lock.key);
-    const Record* holder =
-        queue == nullptr ? nullptr : state.HolderOf(lock.registry, lock.key);
-    lock.waiters = holder == nullptr ? 0 : queue->size();
-    if (holder == nullptr) continue;
-    lock.awaited = now;
+    const Record* holder = registry == state.registries().end()
+                               ? nullptr
+                               : state.HolderOf(lock.registry, lock.key);
+    if (holder == nullptr) {
+      lock.waiters = 0;
+      lock.earlier = {};
+      lock.stuck = false;
+      continue;
+    }
+    const Registry::Places* queue = registry->second.FindQueue(lock.key);
+    lock.waiters = queue == nullptr ? 0 : queue->size();
+    if (lock.waiters > 0) lock.awaited = now;
     if (std::exchange(lock.token, holder->revision()) != holder->revision()) {
       lock.token_seen = now;
       lock.earlier = applied_.empty() ? Revision() : applied_.front();
       lock.stuck = false;
     }
   }
+  // Waiters that back off for longer must find the verdict when they return.
   std::erase_if(longest_, [now](const Lock& lock) {
-    return lock.waiters == 0 && now - lock.awaited > kWaiterPauseMax;
+    return now - lock.awaited > kWaiterPauseMax && lock.waiters == 0 &&
+           !lock.stuck && lock.earlier == Revision();
   });
   std::ranges::stable_sort(longest_, std::greater(), &Lock::waiters);
 }
@@ -65,13 +71,16 @@ void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
 void QueueMeter::Offer(Revision registry, const std::string& key,
                        size_t waiters) {
   const bool full = longest_.size() == kLockRowsMax;
-  if ((full && waiters <= longest_.back().waiters) ||
+  const auto shortest =
+      std::find_if(longest_.rbegin(), longest_.rend(),
+                   [](const Lock& lock) { return !lock.stuck; });
+  if ((full && (shortest == longest_.rend() || waiters <= shortest->waiters)) ||
       std::ranges::any_of(longest_, [&](const Lock& lock) {
         return lock.registry == registry && lock.key == key;
       })) {
     return;
   }
-  if (full) longest_.pop_back();
+  if (full) longest_.erase(std::prev(shortest.base()));
   longest_.insert(std::ranges::upper_bound(longest_, waiters, std::greater(),
                                            &Lock::waiters),
                   Lock{registry, key, waiters});
@@ -117,7 +126,7 @@ void QueueMeter::OnSecond(const Node& node, raft::Time now) {
   }
   Step(node.state(), now);
   for (Lock& lock : longest_) {
-    if (lock.waiters == 0 || lock.earlier == Revision() ||
+    if (lock.earlier == Revision() ||
         now - lock.token_seen < raft::Millis(1'000L * kStuckLockSeconds)) {
       continue;
     }

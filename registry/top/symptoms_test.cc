@@ -424,6 +424,11 @@ TEST_F(SymptomsTest, ABusyLockIsStuckButALeadersLockIsNot) {
               testing::MatchesRegex("stuck_lock: The lock locks/ledger [^\n]* "
                                     "shop@h has [^\n]*; 1 waiter [^\n]*\n"));
   EXPECT_THAT(Warnings('g'), HasSubstr("stuck_lock: A lock used to"));
+  Do(&rival, Unregister{"locks", "ledger"});  // Now it backs off for longer.
+  Pass(12'000);
+  EXPECT_EQ(Warnings(), "");
+  Do(&rival, Claim{"locks", "ledger"});
+  EXPECT_THAT(Warnings(), HasSubstr("stuck_lock: The lock locks/ledger"));
   Do(&shop, Unregister{"locks", "ledger"});
   Do(&shop, Claim{"locks", "ledger"});
   EXPECT_EQ(Warnings(), "");

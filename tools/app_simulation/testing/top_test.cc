@@ -227,6 +227,9 @@ TEST(TopTest, ABacklogOfMessagesMattersOnlyIfItLasts) {
         EXPECT_EQ(accounts.Send(key, "update", "900").code, Code::kOk);
       }
     };
+    // The host also serves calls, so its rate says nothing about messages.
+    drill.Start("mixed", [send] { send(200, 200, {}); });
+    drill.ExpectQuietFor(seconds(25));
     drill.program("teller").Stop();
     sleep_for(seconds(5));
     drill.Start("burst", [send] { send(120, 120, {}); });
