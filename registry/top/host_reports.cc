@@ -119,24 +119,24 @@ raft::Duration WaitBehind(const StateMachine& state, const std::string& name,
 // The due messages of one actor type.
 class Backlog {
  public:
-  // Visits only the actors that have due messages, and spends one of `visits`
-  // on each message.
+  // Visits only the actors that have due messages, and at most `visits` of
+  // their messages.
   Backlog(const StateMachine& state, const std::string& name, ClusterTime now,
-          int* visits) {
+          size_t visits)
+      : visits_(visits) {
     const MessageStore& messages = state.messages();
     const Revision type = state.TypeOf(name);
     if (!messages.Has(type)) return;
     running_ = messages.ActorsIn(type, MessageStore::kTaken).size();
     std::set<std::string_view> seen;
-    for (size_t i = 0; i<MessageStore::kLines&& * visits> 0; ++i) {
+    for (size_t i = 0; i < MessageStore::kLines; ++i) {
       const auto line = static_cast<MessageStore::Line>(i);
       for (const auto& [position, actor] : messages.ActorsIn(type, line)) {
-        if (*visits <= 0 || !actor.first->IsDue(now)) break;
+        if (visits_ == 0 || !actor.first->IsDue(now)) break;
         if (!seen.insert(*actor.key).second) continue;
-        AddActor(messages, type, *actor.key, now, visits);
+        AddActor(messages, type, actor, now);
       }
     }
-    complete_ = *visits > 0;
   }
 
   // The type's hosts finish `per_second` messages, and `job` is a slow one.
@@ -145,11 +145,13 @@ class Backlog {
         1e6 / static_cast<double>(std::max<uint64_t>(job.handler_micros(), 1));
     const double of_threads =
         of_key * static_cast<double>(std::max<size_t>(running_, 1));
-    return complete_ && all_.EndsSoon(std::max(per_second, of_threads)) &&
+    return visits_ > 0 && all_.EndsSoon(std::max(per_second, of_threads)) &&
            (fullest_.count < 2 || fullest_.EndsSoon(of_key));
   }
 
  private:
+  // The scan leaves an actor after this many messages that are not due.
+  static constexpr int kPendingMax = 16;
   static constexpr double kInflowSeconds = 3;
   static constexpr double kWaitSecondsMax = 120;
 
@@ -173,17 +175,24 @@ class Backlog {
   };
 
   void AddActor(const MessageStore& messages, Revision type,
-                const std::string& key, ClusterTime now, int* visits) {
+                const MessageStore::Waiting& actor, ClusterTime now) {
     Queue of_key;
+    const auto add = [&](const ActorMessage& message) {
+      of_key.Add(now - message.waits_since());
+      all_.Add(now - message.waits_since());
+    };
+    add(*actor.first);
+    int pending = 0;
     messages.ForEachAfter(
-        type, {.key = key},
+        type, {.key = *actor.key},
         [&](const std::string& owner, const ActorMessage& message) {
-          if (owner != key) return false;
-          if (message.IsDue(now)) {
-            of_key.Add(now - message.waits_since());
-            all_.Add(now - message.waits_since());
+          if (owner != *actor.key) return false;
+          if (!message.IsDue(now)) {
+            ++pending;
+          } else if (&message != actor.first) {
+            add(message);
           }
-          return --*visits > 0;
+          return --visits_ > 0 && pending <= kPendingMax;
         });
     if (of_key.count > fullest_.count) fullest_ = of_key;
   }
@@ -191,29 +200,39 @@ class Backlog {
   Queue all_;
   Queue fullest_;       // Of one key.
   size_t running_ = 0;  // The actors whose messages a host has taken.
-  bool complete_ = true;
+  size_t visits_;       // Left. With none, the counts are incomplete.
 };
 
 // A burst of messages is no trouble while the hosts work it off, so the viewer
 // does not get its waits.
 void ClearWaitsOfBursts(const StateMachine& state, ClusterTime now,
                         top::NodeReport* out) {
+  constexpr size_t kVisitsMax = 20'000;  // For all types together.
+  const auto waits = [](const top::KeyLoad& key) {
+    return key.hung_micros() == 0 && key.message_wait_micros() >= kBurstMicros;
+  };
   std::map<std::string, double> paces;
+  std::set<std::string> waiting;
   for (const top::Host& host : out->hosts()) {
-    if (CallSource::FromWire(host.report().caller_session()).kind ==
-        CallSource::Kind::kMessages) {
-      paces[host.type()] += host.report().calls_per_second();
+    double of_listed_keys = 0;
+    for (const top::KeyLoad& key : host.report().keys()) {
+      if (!waits(key)) continue;
+      waiting.insert(host.type());
+      of_listed_keys += key.calls_per_second();
     }
+    const bool mostly_messages =
+        CallSource::FromWire(host.report().caller_session()).kind ==
+        CallSource::Kind::kMessages;
+    paces[host.type()] +=
+        mostly_messages ? host.report().calls_per_second() : of_listed_keys;
   }
   std::map<std::string, Backlog> backlogs;
-  int visits = 20'000;  // For all types together.
   for (top::Host& host : *out->mutable_hosts()) {
     for (top::KeyLoad& key : *host.mutable_report()->mutable_keys()) {
-      if (key.hung_micros() > 0 || key.message_wait_micros() < kBurstMicros) {
-        continue;
-      }
+      if (!waits(key)) continue;
+      const size_t visits = kVisitsMax / waiting.size();
       const Backlog& backlog =
-          backlogs.try_emplace(host.type(), state, host.type(), now, &visits)
+          backlogs.try_emplace(host.type(), state, host.type(), now, visits)
               .first->second;
       if (backlog.EndsSoon(paces[host.type()], key)) {
         key.clear_message_wait_micros();

@@ -83,10 +83,15 @@ void ProgramMeter::OnExpired(const SessionDeparture& lost, bool renewed,
   use.AddText(name);
   if (expiries_.size() == kLostProgramsMax &&
       !expiries_.contains(use.value())) {
-    // Names that expire only once must not displace one that keeps expiring.
+    // Names that expire only once must not displace one that keeps expiring,
+    // but they need room to expire again.
+    const size_t repeated = std::ranges::count_if(
+        expiries_, [](const auto& one) { return one.second.at.size() > 1; });
+    const bool spare = repeated <= kLostProgramsMax / 2;
     expiries_.erase(
-        std::ranges::min_element(expiries_, {}, [](const auto& one) {
-          return std::pair(one.second.at.size() > 1, one.second.at.back());
+        std::ranges::min_element(expiries_, {}, [&](const auto& one) {
+          return std::pair(spare && one.second.at.size() > 1,
+                           one.second.at.back());
         }));
   }
   Expiries& expiries = expiries_[use.value()];

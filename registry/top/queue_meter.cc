@@ -15,6 +15,7 @@ constexpr size_t kLockRowsMax = 20;
 constexpr size_t kQueuesPerStep = kQueuedMax / 16;
 // A waiter that times out leaves the queue until its next attempt.
 constexpr raft::Duration kWaiterPauseMax = raft::Millis(10'000);
+constexpr raft::Duration kBackOffMax = raft::Millis(120'000);
 // A lock is stuck if it averaged a new holder every second for this long, and
 // has then kept one holder for as long.
 constexpr uint32_t kStuckLockSeconds = 20;
@@ -62,8 +63,9 @@ void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
   }
   // Waiters that back off for longer must find the verdict when they return.
   std::erase_if(longest_, [now](const Lock& lock) {
-    return now - lock.awaited > kWaiterPauseMax && lock.waiters == 0 &&
-           !lock.stuck && lock.earlier == Revision();
+    const bool suspect = lock.stuck || lock.earlier != Revision();
+    return lock.waiters == 0 &&
+           now - lock.awaited > (suspect ? kBackOffMax : kWaiterPauseMax);
   });
   std::ranges::stable_sort(longest_, std::greater(), &Lock::waiters);
 }
@@ -71,16 +73,13 @@ void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
 void QueueMeter::Offer(Revision registry, const std::string& key,
                        size_t waiters) {
   const bool full = longest_.size() == kLockRowsMax;
-  const auto shortest =
-      std::find_if(longest_.rbegin(), longest_.rend(),
-                   [](const Lock& lock) { return !lock.stuck; });
-  if ((full && (shortest == longest_.rend() || waiters <= shortest->waiters)) ||
+  if ((full && waiters <= longest_.back().waiters) ||
       std::ranges::any_of(longest_, [&](const Lock& lock) {
         return lock.registry == registry && lock.key == key;
       })) {
     return;
   }
-  if (full) longest_.erase(std::prev(shortest.base()));
+  if (full) longest_.pop_back();
   longest_.insert(std::ranges::upper_bound(longest_, waiters, std::greater(),
                                            &Lock::waiters),
                   Lock{registry, key, waiters});
