@@ -312,6 +312,11 @@ class IncidentsWorkload : public ProgramWorkload {
 
   void Survey() {
     if (!hosted_) return;
+    bool any_runs = false;
+    for (uint32_t node = 0; node < host_->cluster->size(); ++node) {
+      any_runs |= host_->cluster->up(node);
+    }
+    rules_.NoteNodes(any_runs, now());
     if (asked_.has_value()) {
       if (std::ranges::any_of(surveyors_, &Surveyor::waits)) return;
       std::vector<registry::MemberReport> reports;

@@ -13,6 +13,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -78,6 +79,10 @@ class DiagnosisRules {
   void Watch(const RequestResults* results) { watched_.push_back(results); }
   void NoteRemains(Remains what, Instant at) {
     until_[what] = std::max(until_[what], at);
+  }
+  void NoteNodes(bool any_runs, Instant at) {
+    if (std::exchange(any_runs_, any_runs) && !any_runs) all_down_from_ = at;
+    if (!any_runs) all_down_until_ = at;
   }
   Instant last_remains() const { return std::ranges::max(until_); }
 
@@ -167,6 +172,11 @@ class DiagnosisRules {
   bool KeepFailing(const RequestResults& results,
                    const TopSurvey& survey) const {
     const Instant since(survey.begun.value() - kFailingUs);
+    // Nothing can know of requests that found every node down.
+    const int64_t all_down_us =
+        std::min(all_down_until_, survey.begun).value() -
+        std::max(all_down_from_, since).value();
+    if (2 * all_down_us > kFailingUs) return false;
     const auto began_in_time = [&](const Result& one) {
       return one.failed && one.done >= first_cause_ && one.done <= since;
     };
@@ -231,6 +241,9 @@ class DiagnosisRules {
   const bool wrong_clock_;
   std::array<Instant, kRemainsEnd> until_ = {};
   Instant judged_until_;
+  bool any_runs_ = true;
+  Instant all_down_from_;  // The latest time without any running node.
+  Instant all_down_until_;
   std::vector<const RequestResults*> watched_;
   std::set<registry::Condition> seen_;
   bool failures_judged_ = false;
