@@ -139,6 +139,8 @@ class Backlog {
     }
   }
 
+  size_t visits_left() const { return visits_; }
+
   // The type's hosts finish `per_second` messages, and `job` is a slow one.
   bool EndsSoon(double per_second, const top::KeyLoad& job) const {
     const double of_key =
@@ -184,13 +186,13 @@ class Backlog {
     add(*actor.first);
     int pending = 0;
     messages.ForEachAfter(
-        type, {.key = *actor.key},
+        type, {*actor.key, actor.first->id},
         [&](const std::string& owner, const ActorMessage& message) {
           if (owner != *actor.key) return false;
-          if (!message.IsDue(now)) {
-            ++pending;
-          } else if (&message != actor.first) {
+          if (message.IsDue(now)) {
             add(message);
+          } else {
+            ++pending;
           }
           return --visits_ > 0 && pending <= kPendingMax;
         });
@@ -226,15 +228,18 @@ void ClearWaitsOfBursts(const StateMachine& state, ClusterTime now,
     paces[host.type()] +=
         mostly_messages ? host.report().calls_per_second() : of_listed_keys;
   }
+  // Half of the visits are reserved for the types in equal shares.
   std::map<std::string, Backlog> backlogs;
+  size_t spare = kVisitsMax / 2;
+  for (const std::string& type : waiting) {
+    const size_t visits = spare + kVisitsMax / 2 / waiting.size();
+    spare = backlogs.try_emplace(type, state, type, now, visits)
+                .first->second.visits_left();
+  }
   for (top::Host& host : *out->mutable_hosts()) {
     for (top::KeyLoad& key : *host.mutable_report()->mutable_keys()) {
-      if (!waits(key)) continue;
-      const size_t visits = kVisitsMax / waiting.size();
-      const Backlog& backlog =
-          backlogs.try_emplace(host.type(), state, host.type(), now, visits)
-              .first->second;
-      if (backlog.EndsSoon(paces[host.type()], key)) {
+      if (waits(key) &&
+          backlogs.at(host.type()).EndsSoon(paces[host.type()], key)) {
         key.clear_message_wait_micros();
       }
     }

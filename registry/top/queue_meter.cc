@@ -11,8 +11,10 @@ namespace raregistry::registry {
 namespace {
 
 constexpr size_t kLockRowsMax = 20;
-// A pass over the most queues that a cluster can have takes 16 steps.
-constexpr size_t kQueuesPerStep = kQueuedMax / 16;
+// A pass over the most queues that a cluster can have takes 16 reports. Without
+// a viewer, the node searches far more slowly.
+constexpr size_t kQueuesPerReport = kQueuedMax / 16;
+constexpr size_t kQueuesPerSecond = 256;
 // A waiter that times out leaves the queue until its next attempt.
 constexpr raft::Duration kWaiterPauseMax = raft::Millis(10'000);
 constexpr raft::Duration kBackOffMax = raft::Millis(120'000);
@@ -73,22 +75,27 @@ void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
 void QueueMeter::Offer(Revision registry, const std::string& key,
                        size_t waiters) {
   const bool full = longest_.size() == kLockRowsMax;
-  if ((full && waiters <= longest_.back().waiters) ||
+  // A stuck lock keeps its row while its waiters pause, but only half of the
+  // rows are protected in this way.
+  size_t shortest = kLockRowsMax - 1;
+  while (full && shortest > kLockRowsMax / 2 && longest_[shortest].stuck) {
+    --shortest;
+  }
+  if ((full && waiters <= longest_[shortest].waiters) ||
       std::ranges::any_of(longest_, [&](const Lock& lock) {
         return lock.registry == registry && lock.key == key;
       })) {
     return;
   }
-  if (full) longest_.pop_back();
+  if (full) longest_.erase(longest_.begin() + static_cast<int>(shortest));
   longest_.insert(std::ranges::upper_bound(longest_, waiters, std::greater(),
                                            &Lock::waiters),
                   Lock{registry, key, waiters});
 }
 
-void QueueMeter::Scan(const StateMachine& state) {
+void QueueMeter::Scan(const StateMachine& state, size_t left) {
   const Revision first = std::exchange(next_registry_, {});
   const std::string first_key = std::exchange(next_key_, {});
-  size_t left = kQueuesPerStep;
   for (auto registry = state.registries().lower_bound(first);
        registry != state.registries().end(); ++registry) {
     const auto& queues = registry->second.queues();
@@ -105,10 +112,11 @@ void QueueMeter::Scan(const StateMachine& state) {
   }
 }
 
-void QueueMeter::Step(const StateMachine& state, raft::Time now) {
+void QueueMeter::Step(const StateMachine& state, size_t queues,
+                      raft::Time now) {
   Refresh(state, now);
   if (state.queued_count() == 0) return;
-  Scan(state);
+  Scan(state, queues);
   Refresh(state, now);  // for the holders of the new rows
 }
 
@@ -123,7 +131,7 @@ void QueueMeter::OnSecond(const Node& node, raft::Time now) {
   } else {
     applied_.clear();
   }
-  Step(node.state(), now);
+  Step(node.state(), kQueuesPerSecond, now);
   for (Lock& lock : longest_) {
     if (lock.earlier == Revision() ||
         now - lock.token_seen < raft::Millis(1'000L * kStuckLockSeconds)) {
@@ -138,7 +146,7 @@ void QueueMeter::OnSecond(const Node& node, raft::Time now) {
 
 void QueueMeter::AddTo(const StateMachine& state, raft::Time now,
                        top::NodeReport* out) {
-  Step(state, now);
+  Step(state, kQueuesPerReport, now);
   for (const Lock& lock : longest_) {
     if (lock.waiters == 0) break;
     const SessionId holder =

@@ -34,9 +34,9 @@ class QueueMeter {
     bool stuck = false;
   };
 
-  void Step(const StateMachine& state, raft::Time now);
+  void Step(const StateMachine& state, size_t queues, raft::Time now);
   void Refresh(const StateMachine& state, raft::Time now);
-  void Scan(const StateMachine& state);
+  void Scan(const StateMachine& state, size_t left);
   void Offer(Revision registry, const std::string& key, size_t waiters);
 
   std::vector<Lock> longest_;     // the longest first

@@ -412,10 +412,10 @@ TEST_F(SymptomsTest, ABusyLockIsStuckButALeadersLockIsNot) {
   Repeat(5, [&] { change_hands("ledger"); });
   for (const std::string key : {"leader", "ledger"}) {
     Do(&shop, Register{"locks", key});
-    Do(&rival, Claim{"locks", key});
+    Do(&rival, Claim{"locks", key, {}, key == "leader" ? 1U : 0U});
   }
   Pass(12'000);
-  Do(&rival, Unregister{"locks", "ledger"});  // It times out, and tries again.
+  Do(&rival, EndProcess{});  // It times out, and tries again.
   EXPECT_EQ(Warnings(), "");
   Pass(2'000);
   Do(&rival, Claim{"locks", "ledger"});
@@ -424,7 +424,7 @@ TEST_F(SymptomsTest, ABusyLockIsStuckButALeadersLockIsNot) {
               testing::MatchesRegex("stuck_lock: The lock locks/ledger [^\n]* "
                                     "shop@h has [^\n]*; 1 waiter [^\n]*\n"));
   EXPECT_THAT(Warnings('g'), HasSubstr("stuck_lock: A lock used to"));
-  Do(&rival, Unregister{"locks", "ledger"});  // Now it backs off for longer.
+  Do(&rival, EndProcess{});  // Now it backs off for longer.
   Pass(12'000);
   EXPECT_EQ(Warnings(), "");
   Do(&rival, Claim{"locks", "ledger"});

@@ -81,8 +81,10 @@ class DiagnosisRules {
     until_[what] = std::max(until_[what], at);
   }
   void NoteNodes(bool any_runs, Instant at) {
-    if (std::exchange(any_runs_, any_runs) && !any_runs) all_down_from_ = at;
-    if (!any_runs) all_down_until_ = at;
+    if (std::exchange(any_runs_, any_runs) && !any_runs) {
+      all_down_.emplace_back(at, at);
+    }
+    if (!any_runs) all_down_.back().second = at;
   }
   Instant last_remains() const { return std::ranges::max(until_); }
 
@@ -173,9 +175,12 @@ class DiagnosisRules {
                    const TopSurvey& survey) const {
     const Instant since(survey.begun.value() - kFailingUs);
     // Nothing can know of requests that found every node down.
-    const int64_t all_down_us =
-        std::min(all_down_until_, survey.begun).value() -
-        std::max(all_down_from_, since).value();
+    int64_t all_down_us = 0;
+    for (const auto& [from, until] : all_down_) {
+      all_down_us +=
+          std::max<int64_t>(0, std::min(until, survey.begun).value() -
+                                   std::max(from, since).value());
+    }
     if (2 * all_down_us > kFailingUs) return false;
     const auto began_in_time = [&](const Result& one) {
       return one.failed && one.done >= first_cause_ && one.done <= since;
@@ -242,8 +247,8 @@ class DiagnosisRules {
   std::array<Instant, kRemainsEnd> until_ = {};
   Instant judged_until_;
   bool any_runs_ = true;
-  Instant all_down_from_;  // The latest time without any running node.
-  Instant all_down_until_;
+  // The periods without any running node.
+  std::vector<std::pair<Instant, Instant>> all_down_;
   std::vector<const RequestResults*> watched_;
   std::set<registry::Condition> seen_;
   bool failures_judged_ = false;

@@ -29,7 +29,9 @@ void RunWell(const Scenario& scenario, Sums* sums) {
                   << ToText(scenario);
   }
   for (const auto& [name, value] : result.faults) (*sums)[name] += value;
-  for (const auto& [name, value] : result.counts) (*sums)[name] += value;
+  for (const auto& [name, value] : result.counts) {
+    if (name == "transfers_begun" && value > 0) (*sums)[name] += value;
+  }
 }
 
 absl::StatusOr<ScenarioFile> ReadKept(const std::string& path) {
