@@ -65,6 +65,7 @@ class NodeChecks {
 
   void Run() {
     CheckLeader();
+    CheckYoungMajority();
     for (const NodeView& node : view_.nodes) {
       CheckContact(node);
       if (!node.member->status) continue;
@@ -108,7 +109,10 @@ class NodeChecks {
       }
       return found_.Add(kNoLeader, "No member responds");
     }
-    if (HoldsForAMajority(HasLeaderOrJustHad)) {
+    // If each new leader dies, no node lives long enough to miss one for long.
+    const bool may_keep_dying = HoldsForAMajority(HasJustStarted) &&
+                                !std::ranges::all_of(view_.nodes, HasResponded);
+    if (HoldsForAMajority(HasLeaderOrJustHad) && !may_keep_dying) {
       return found_.Add(kElection, "The voters are electing a leader");
     }
     found_.Add(kNoLeader, "The cluster has no leader, so requests fail; ",
@@ -116,23 +120,27 @@ class NodeChecks {
                " members responded");
   }
 
-  // A majority that keeps dying together leaves no witness of its restarts, and
-  // each new leader has only just missed the other members.
-  bool MajorityHasJustCrashed() const {
-    return HoldsForAMajority([](const NodeView& node) {
-             return node.report.has_upkeep() &&
-                    node.report.uptime_micros() < kElectionMicros;
-           }) &&
-           std::ranges::any_of(view_.nodes, [](const NodeView& node) {
-             return node.report.elections_size() > 0;
-           });
+  // A majority that keeps dying leaves no witness of its earlier restarts.
+  void CheckYoungMajority() {
+    const auto is_young = [](const NodeView& node) {
+      return HasJustStarted(node) &&
+             node.report.uptime_micros() < kElectionMicros;
+    };
+    if (view_.nodes.size() > 1 && HoldsForAMajority(is_young) &&
+        std::ranges::any_of(view_.nodes, [](const NodeView& node) {
+          return HasJustStarted(node) && node.report.elections_size() > 0;
+        })) {
+      found_.Add(kNodeRestarts,
+                 "A majority of the voters has just restarted, after the "
+                 "cluster lost its leader");
+    }
   }
 
   // Whether the leader has lost contact with the member so recently that the
   // member may only be restarting.
   bool MayBeRestarting(const NodeView& node) const {
     if (view_.leading == nullptr || !view_.leading->has_report ||
-        !HoldsForAMajority(HasResponded) || MajorityHasJustCrashed()) {
+        !HoldsForAMajority(HasResponded)) {
       return false;
     }
     const top::NodeReport& report = view_.leading->report;
