@@ -23,6 +23,8 @@ constexpr size_t kBadSpanSecondsMin = 8;
 // Nobody retries a denial. A denied program soon fails at another node, where
 // it checks the registry's kind, and both streaks together must fit into 15 s.
 constexpr size_t kDeniedSpanSecondsMin = 5;
+// Bursts of failures can be a minority of the recent seconds, but not of these.
+constexpr size_t kBurstSeconds = 15;
 constexpr size_t kChainSecondsMax = 30;
 constexpr uint64_t kFailuresByChance = 2;
 // A second is bad if one of so many requests fails. A short-lived program sends
@@ -126,13 +128,14 @@ bool FailureMeter::Streak::FailsOften(bool by_share) const {
   size_t newest_bad = 0;
   size_t oldest_bad = 0;
   int recent_excess = 0;  // of bad seconds over good ones
+  int burst_excess = 0;
   for (size_t i = 1; i <= kChainSecondsMax && i <= oldest_bad + kRecentSeconds;
        ++i) {
     const Second& second = seconds[i];
     const bool is_bad = by_share ? second.IsBad() : second.failed > 0;
-    if (i <= kRecentSeconds && (is_bad || (by_share && second.requests > 0))) {
-      recent_excess += is_bad ? 1 : -1;
-    }
+    const int vote = is_bad ? 1 : by_share && second.requests > 0 ? -1 : 0;
+    if (i <= kRecentSeconds) recent_excess += vote;
+    if (i <= kBurstSeconds) burst_excess += vote;
     if (!is_bad) continue;
     if (bad++ == 0) newest_bad = i;
     oldest_bad = i;
@@ -140,7 +143,7 @@ bool FailureMeter::Streak::FailsOften(bool by_share) const {
   const size_t span_min = error == Error::kPermissionDenied
                               ? kDeniedSpanSecondsMin
                               : kBadSpanSecondsMin;
-  if (recent_excess <= 0 || bad < kBadSecondsMin ||
+  if (std::max(recent_excess, burst_excess) <= 0 || bad < kBadSecondsMin ||
       oldest_bad - newest_bad < span_min) {
     return false;
   }
