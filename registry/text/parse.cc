@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <charconv>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_split.h"
+
 namespace raregistry::registry {
 namespace {
 
@@ -33,6 +36,107 @@ size_t EditDistance(std::string_view a, std::string_view b) {
   }
   return cost[a.size()][b.size()];
 }
+
+// Returns 0 for an unknown word. A lone M could mean months.
+int64_t NanosecondsOfUnit(std::string_view word) {
+  constexpr int64_t kSecondNanos = 1'000'000'000;
+  static constexpr std::pair<const char*, int64_t> kUnits[] = {
+      {"ns nsec nsecs nanosecond nanoseconds", 1},
+      {"us µs μs usec usecs microsecond microseconds", 1'000},
+      {"ms msec msecs millis millisecond milliseconds", 1'000'000},
+      {"s sec secs second seconds", kSecondNanos},
+      {"m min mins minute minutes", 60 * kSecondNanos},
+      {"h hr hrs hour hours", 3'600 * kSecondNanos},
+      {"d day days", 86'400 * kSecondNanos},
+      {"w week weeks", 7 * 86'400 * kSecondNanos}};
+  if (word == "M") return 0;
+  const std::string lower = absl::AsciiStrToLower(std::string(word));
+  for (const auto& [names, nanoseconds] : kUnits) {
+    for (const absl::string_view name : absl::StrSplit(names, ' ')) {
+      if (name == lower) return nanoseconds;
+    }
+  }
+  return 0;
+}
+
+constexpr std::string_view kDecimalDigits = "0123456789";
+constexpr std::string_view kBlanks = " \t";
+
+std::string_view TakePrefix(std::string_view* text, size_t size) {
+  const std::string_view prefix = text->substr(0, size);
+  text->remove_prefix(prefix.size());
+  return prefix;
+}
+
+std::string_view TakeAny(std::string_view* text, std::string_view characters) {
+  return TakePrefix(text, text->find_first_not_of(characters));
+}
+
+// Adds up numbers with units. Floating point would not be exact.
+class DurationSum {
+ public:
+  // Returns false unless all of `text` is a duration.
+  bool Read(std::string_view text) {
+    TakeAny(&text, kBlanks);
+    if (text == "0") return true;
+    if (text.starts_with('+')) text.remove_prefix(1);
+    do {
+      if (!ReadPart(&text)) return false;
+      TakeAny(&text, kBlanks);
+    } while (!text.empty());
+    return true;
+  }
+
+  bool Exceeds(int64_t micros) const { return nanos_ > Wide{micros} * 1'000; }
+  bool exact() const { return !has_remainder_ && nanos_ % 1'000 == 0; }
+  int64_t micros() const { return static_cast<int64_t>(nanos_ / 1'000); }
+
+ private:
+  using Wide = __int128;
+  static constexpr Wide kSaturated = Wide{INT64_MAX} * 2'000;
+  static constexpr int64_t kExponentMax = 30;
+
+  bool ReadPart(std::string_view* text) {
+    std::string digits(TakeAny(text, kDecimalDigits));
+    auto point = static_cast<int64_t>(digits.size());
+    if (text->starts_with('.')) {
+      text->remove_prefix(1);
+      digits += TakeAny(text, kDecimalDigits);
+    }
+    if (digits.empty()) return false;
+    // Scripts print small numbers in a form such as 1e-05.
+    if (text->starts_with('e') || text->starts_with('E')) {
+      text->remove_prefix(1);
+      const int64_t exponent =
+          ParseInteger(TakeAny(text, "+-0123456789")).value_or(INT64_MAX);
+      if (exponent > kExponentMax || exponent < -kExponentMax) return false;
+      digits.insert(0, kExponentMax, '0').append(kExponentMax, '0');
+      point += kExponentMax + exponent;
+    }
+    TakeAny(text, kBlanks);
+    const int64_t unit = NanosecondsOfUnit(
+        TakePrefix(text, text->find_first_of("0123456789. \t")));
+    Add(digits, static_cast<size_t>(point), unit);
+    return unit > 0;
+  }
+
+  void Add(std::string_view digits, size_t point, int64_t unit) {
+    Wide whole = 0;
+    for (const char digit : digits.substr(0, point)) {
+      whole = std::min(whole * 10 + Wide{digit - '0'} * unit, kSaturated);
+    }
+    int64_t fraction = 0;
+    for (size_t i = digits.size(); i > point; --i) {
+      fraction += (digits[i - 1] - '0') * unit;
+      has_remainder_ |= fraction % 10 != 0;
+      fraction /= 10;
+    }
+    nanos_ = std::min(nanos_ + whole + fraction, kSaturated);
+  }
+
+  Wide nanos_ = 0;
+  bool has_remainder_ = false;  // of less than a nanosecond
+};
 
 }  // namespace
 
@@ -96,31 +200,24 @@ absl::StatusOr<raft::NodeId> ParseNode(std::string_view text) {
 }
 
 absl::StatusOr<raft::Duration> ParseDuration(std::string_view text) {
-  struct Unit {
-    std::string_view name;
-    int64_t micros;
-  };
-  constexpr Unit kUnits[] = {{"us", 1},
-                             {"ms", 1000},
-                             {"s", 1'000'000},
-                             {"m", 60'000'000},
-                             {"min", 60'000'000},
-                             {"h", 3'600'000'000},
-                             {"d", 86'400'000'000}};
-  const size_t digits =
-      std::min(text.find_first_not_of("0123456789"), text.size());
-  for (const Unit& unit : kUnits) {
-    if (text.substr(digits) != unit.name) continue;
-    const absl::StatusOr<int64_t> number = ParseInteger(text.substr(0, digits));
-    if (digits == 0) break;
-    if (!number.ok() || *number > INT64_MAX / 1000 / unit.micros) {
-      return Invalid(Quoted(text) + " exceeds the maximum duration");
-    }
-    return raft::Duration(*number * unit.micros);
+  DurationSum sum;
+  if (!sum.Read(text)) {
+    return Invalid(Quoted(text) +
+                   " is not a duration; expected numbers with units, such as "
+                   "250ms, 1.5s, 30min, 1h30m or 2d");
   }
-  return Invalid(Quoted(text) +
-                 " is not a duration; expected a whole number with a unit, "
-                 "such as 500us, 250ms, 10s, 5m or 1h");
+  if (sum.Exceeds(INT64_MAX / 1000)) {
+    return Invalid(Quoted(text) + " exceeds the maximum duration");
+  }
+  return raft::Duration(sum.micros() + (sum.exact() ? 0 : 1));
+}
+
+std::optional<int64_t> ParseExactMicroseconds(std::string_view text) {
+  DurationSum sum;
+  if (!sum.Read(text) || !sum.exact() || sum.Exceeds(INT64_MAX)) {
+    return std::nullopt;
+  }
+  return sum.micros();
 }
 
 }  // namespace raregistry::registry

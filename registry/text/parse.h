@@ -21,9 +21,11 @@ namespace raregistry::registry {
 std::optional<std::string> Closest(std::string_view word,
                                    const std::vector<std::string>& candidates);
 
-// Parses "250us", "100ms", "10s", "5m" or "1h". Negative durations and numbers
-// without a unit are rejected.
+// Parses decimal numbers with units, such as "250us", "1.5s", "1h30m" and
+// "2 hours". Only zero needs no unit. A part of a microsecond is rounded up.
 absl::StatusOr<raft::Duration> ParseDuration(std::string_view text);
+// The same forms, without rounding, and up to the largest int64_t.
+std::optional<int64_t> ParseExactMicroseconds(std::string_view text);
 // "1", or "1.2" for the second incarnation; also as nodes are printed: "n1".
 absl::StatusOr<raft::NodeId> ParseNode(std::string_view text);
 // Parses the whole text as a decimal number with an optional sign.

@@ -1,46 +1,25 @@
 #include "sim/scenario/time_text.h"
 
-#include <algorithm>
-#include <charconv>
-#include <utility>
+#include "absl/strings/ascii.h"
+#include "registry/text/parse.h"
 
 namespace raregistry::sim {
 
 bool ReadTime(std::string_view text, int64_t* microseconds) {
-  static constexpr std::pair<std::string_view, int64_t> kUnits[] = {
-      {"", 1},
-      {"us", 1},
-      {"\xc2\xb5s", 1},
-      {"ms", 1'000},
-      {"s", 1'000'000},
-      {"m", 60'000'000},
-      {"min", 60'000'000},
-      {"h", 3'600'000'000}};
-  std::string digits(text.substr(0, text.find_first_not_of("-0123456789.")));
-  const auto* unit =
-      std::ranges::find(kUnits, text.substr(digits.size()),
-                        [](const auto& one) { return one.first; });
-  if (unit == std::end(kUnits)) return false;
-  size_t decimals = 0;
-  if (const size_t point = digits.find('.'); point != digits.npos) {
-    if (unit->first.empty()) return false;
-    decimals = digits.erase(point, 1).size() - point;
+  const bool negative = text.starts_with('-');
+  std::optional<int64_t> value;
+  if (const auto bare = registry::ParseInteger(text); bare.ok()) {
+    value = *bare;
+  } else {
+    value = registry::ParseExactMicroseconds(text.substr(negative ? 1 : 0));
+    if (value.has_value() && negative) value = -*value;
   }
-  int64_t number = 0;
-  const char* const end = digits.data() + digits.size();
-  const auto [stop, error] = std::from_chars(digits.data(), end, number);
-  if (error != std::errc() || stop != end) return false;
-  int64_t factor = unit->second;
-  for (; decimals > 0; --decimals) {
-    int64_t& divided = factor % 10 == 0 ? factor : number;
-    if (divided % 10 != 0) return false;
-    divided /= 10;
-  }
-  return !__builtin_mul_overflow(number, factor, microseconds);
+  if (value.has_value()) *microseconds = *value;
+  return value.has_value();
 }
 
 bool HasTimeUnit(std::string_view text) {
-  return !text.empty() && text.back() >= 'a' && text.back() <= 'z';
+  return !text.empty() && absl::ascii_isalpha(text.back());
 }
 
 std::string TimeText(int64_t microseconds) {

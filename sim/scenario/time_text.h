@@ -10,8 +10,8 @@ namespace raregistry::sim {
 
 inline constexpr char kTimeForms[] = "a time such as 1.5s, 300ms or 250us";
 
-// Accepts a decimal number with the unit us, ms, s, m, min or h, and a whole
-// number of microseconds without a unit. The result must be exact.
+// Accepts the forms of ParseDuration, also negative ones, and a whole number of
+// microseconds without a unit. The result must be exact.
 bool ReadTime(std::string_view text, int64_t* microseconds);
 bool HasTimeUnit(std::string_view text);
 // ReadTime returns the same value for this text.

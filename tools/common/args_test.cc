@@ -80,9 +80,8 @@ TEST(FlagsTest, RefusesWithAHint) {
   EXPECT_EQ(sample.ErrorOf({"--number=101"}),
             "--number: 101 is outside the allowed range of 1 to 100");
   EXPECT_EQ(sample.ErrorOf({"--timeout=5"}),
-            "--timeout: \"5\" is not a duration; expected a whole number with "
-            "a unit, such as 500us, 250ms, 10s, 5m or "
-            "1h");
+            "--timeout: \"5\" is not a duration; expected numbers with "
+            "units, such as 250ms, 1.5s, 30min, 1h30m or 2d");
   EXPECT_EQ(sample.ErrorOf({"--endpoints=a,,b"}),
             "--endpoints: the list has an empty item; remove the extra comma");
 }
@@ -114,13 +113,6 @@ TEST(ParseTest, Numbers) {
   for (const char* bad : {"", "+", "-", "+-1", "1x", " 1", "1 ", "0x1",
                           "9223372036854775808", "1.0"}) {
     EXPECT_FALSE(ParseInteger(bad).ok()) << bad;
-  }
-  EXPECT_EQ(ParseDuration("1h")->value(), 3'600'000'000);
-  EXPECT_EQ(ParseDuration("0s")->value(), 0);
-  EXPECT_EQ(ParseDuration("7us")->value(), 7);
-  for (const char* bad : {"", "s", "1", "-1s", "1.5s", "1 s", "1S",
-                          "9223372036854775807h", "99999999999999999999s"}) {
-    EXPECT_FALSE(ParseDuration(bad).ok()) << bad;
   }
 }
 

@@ -2,50 +2,26 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <vector>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_replace.h"
+#include "tools/common/clock_time.h"
 
 namespace raregistry::tools {
 namespace {
 
-std::optional<absl::Time> ParseDateAndTime(const std::string& typed,
-                                           absl::TimeZone zone) {
-  const std::string text = absl::StrReplaceAll(absl::AsciiStrToUpper(typed),
-                                               {{"UTC", "Z"}, {"T", " "}});
-  for (const char* clock : {"%H:%M:%E*S", "%H:%M"}) {
-    for (const char* offset : {"", " %Ez"}) {
-      absl::Time time;
-      if (absl::ParseTime(absl::StrCat("%E4Y-%m-%d ", clock, offset), text,
-                          zone, &time, nullptr)) {
-        return time;
-      }
-    }
-  }
-  return std::nullopt;
-}
-
-// Returns the times that `text` may mean. A time of day may be on any day
-// around the recording.
-std::vector<absl::Time> PossibleTimes(const std::string& text, absl::Time begin,
+// A time of day may be on any day around the recording.
+std::vector<absl::Time> PossibleTimes(const ClockTime& typed, absl::Time begin,
                                       absl::TimeZone zone) {
-  if (const auto time = ParseDateAndTime(text, zone)) return {*time};
-  std::vector<absl::Time> times;
-  for (int days = -2; days <= 3; ++days) {
-    const std::string day =
-        absl::FormatCivilTime(absl::ToCivilDay(begin, zone) + days);
-    if (const auto time =
-            ParseDateAndTime(absl::StrCat(day, " ", text), zone)) {
-      times.push_back(*time);
+  std::set<absl::Time> times;
+  for (int hours = -48; hours <= 72; hours += 12) {
+    for (const absl::Time time :
+         typed.Occurrences(begin + absl::Hours(hours), zone)) {
+      times.insert(time);
     }
   }
-  return times;
-}
-
-bool IsClockTime(const std::string& text) {
-  return !PossibleTimes(text, absl::UnixEpoch(), absl::UTCTimeZone()).empty();
+  return {times.begin(), times.end()};
 }
 
 // "2:30" is short for "n2:30" if that member was recorded.
@@ -59,7 +35,7 @@ bool IsStepOfMember(const Recording& recording, const std::string& text) {
 }  // namespace
 
 absl::Status CheckPositionSyntax(const std::string& text) {
-  if (RunPosition::Parse(text).ok() || IsClockTime(text)) {
+  if (RunPosition::Parse(text).ok() || ClockTime::Parse(text).ok()) {
     return absl::OkStatus();
   }
   return absl::InvalidArgumentError(absl::StrCat(
@@ -68,11 +44,11 @@ absl::Status CheckPositionSyntax(const std::string& text) {
       "begin, end, 14:03:07, '2026-03-01 14:03' or 2026-03-01T13:03:07Z"));
 }
 
-absl::StatusOr<RunPosition> FindPosition(const Recording& recording,
-                                         const std::string& text, RangeEnd side,
-                                         absl::TimeZone zone,
-                                         std::string* warning) {
-  if (!IsClockTime(text) || IsStepOfMember(recording, text)) {
+absl::StatusOr<RunPosition> FindPosition(
+    const Recording& recording, const std::string& text, RangeEnd side,
+    const absl::StatusOr<absl::TimeZone>& local, std::string* warning) {
+  const absl::StatusOr<ClockTime> typed = ClockTime::Parse(text);
+  if (!typed.ok() || IsStepOfMember(recording, text)) {
     return RunPosition::Parse(text);
   }
   const std::string flag =
@@ -85,6 +61,9 @@ absl::StatusOr<RunPosition> FindPosition(const Recording& recording,
         " cannot be found, because the recording has no clock times; give the "
         "seconds since its start instead, such as 7.44s");
   }
+  const absl::StatusOr<absl::TimeZone> typed_zone = typed->ZoneOr(local);
+  if (!typed_zone.ok()) return typed_zone.status();
+  const absl::TimeZone zone = local.value_or(*typed_zone);
   const absl::Time begin = *known;
   const absl::Time end = recording.WallClock(recording.end()).value_or(begin);
   const auto distance = [&](absl::Time time) {
@@ -95,11 +74,12 @@ absl::StatusOr<RunPosition> FindPosition(const Recording& recording,
       absl::StrCat("the recording, which lasts from ",
                    absl::FormatTime(kFormat, begin, zone), " to ",
                    absl::FormatTime(kFormat, end, zone));
-  const std::vector<absl::Time> times = PossibleTimes(text, begin, zone);
-  if (times.empty() ||
-      std::ranges::count(times, absl::ZeroDuration(), distance) > 1) {
-    return absl::InvalidArgumentError(
-        absl::StrCat(flag, " is ambiguous in ", extent, "; add the date"));
+  const std::vector<absl::Time> times =
+      PossibleTimes(*typed, begin, *typed_zone);
+  if (times.empty()) return typed->Resolve(begin, local).status();
+  if (std::ranges::count(times, absl::ZeroDuration(), distance) > 1) {
+    return absl::InvalidArgumentError(absl::StrCat(
+        flag, " is ambiguous in ", extent, "; add the date and the offset"));
   }
   const absl::Time time = std::ranges::min(times, {}, distance);
   if (distance(time) == absl::ZeroDuration()) {

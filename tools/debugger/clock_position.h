@@ -11,18 +11,16 @@
 
 namespace raregistry::tools {
 
-// Accepts the forms of RunPosition, and the clock times [DATE] HH:MM[:SS[.F]]
-// [Z|UTC|OFFSET].
+// Accepts the forms of RunPosition and of ClockTime.
 absl::Status CheckPositionSyntax(const std::string& text);
 
-// `zone` applies to a time without an offset. A range may extend beyond the
+// `local` applies to a time without an offset. A range may extend beyond the
 // recording, which sets `warning`. A range that misses the recording is an
 // error.
 enum class RangeEnd { kFrom, kUntil };
-absl::StatusOr<RunPosition> FindPosition(const Recording& recording,
-                                         const std::string& text, RangeEnd side,
-                                         absl::TimeZone zone,
-                                         std::string* warning);
+absl::StatusOr<RunPosition> FindPosition(
+    const Recording& recording, const std::string& text, RangeEnd side,
+    const absl::StatusOr<absl::TimeZone>& local, std::string* warning);
 
 }  // namespace raregistry::tools
 

@@ -6,7 +6,6 @@
 #include <limits>
 #include <set>
 
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
@@ -300,13 +299,7 @@ absl::StatusOr<RunPosition> RunPosition::Parse(std::string_view typed) {
   RunPosition position;
   if (text == "begin" || text.empty()) return position;
   if (text == "end") return End();
-  double seconds = 0;
-  if (text.ends_with("s") && !text.starts_with("n") &&
-      absl::SimpleAtod(text.substr(0, text.size() - 1), &seconds) &&
-      seconds >= 0 && seconds < 1e12) {
-    position.since_ = raft::Duration(static_cast<int64_t>(seconds * 1e6));
-    return position;
-  }
+  if (const auto since = ParseDuration(text); since.ok()) return After(*since);
   const size_t colon = std::min(text.find(':'), text.size() - 1);
   const absl::StatusOr<raft::NodeId> member = ParseNode(text.substr(0, colon));
   const absl::StatusOr<int64_t> step = ParseInteger(text.substr(colon + 1));

@@ -280,10 +280,19 @@ TEST(Recording, ClockTimesOfAKilledNode) {
       HasSubstr(
           "is before the recording, which lasts from 2027-01-01 00:54:1"));
   EXPECT_FALSE(find("01:30", RangeEnd::kFrom).ok());
+  const absl::Status bad_zone = absl::InvalidArgumentError("unknown TZ");
+  EXPECT_EQ(
+      FindPosition(killed, "12:54:18", RangeEnd::kUntil, bad_zone, &warning)
+          .status(),
+      bad_zone);
+  EXPECT_TRUE(
+      FindPosition(killed, "12:54:18Z", RangeEnd::kUntil, bad_zone, &warning)
+          .ok());
   for (const char* text : {"25:00:00", "2026-02-30 10:00", "infinite-past"}) {
     EXPECT_FALSE(CheckPositionSyntax(text).ok()) << text;
   }
-  EXPECT_THAT(FindPosition(AllMembers(), "12:54", RangeEnd::kFrom, {}, &warning)
+  EXPECT_THAT(FindPosition(AllMembers(), "12:54", RangeEnd::kFrom,
+                           absl::UTCTimeZone(), &warning)
                   .status()
                   .ToString(),
               HasSubstr("has no clock times"));

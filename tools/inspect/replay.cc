@@ -23,6 +23,7 @@
 #include "registry/replica/replay_checks.h"
 #include "tools/common/args.h"
 #include "tools/common/caller_path.h"
+#include "tools/common/clock_time.h"
 #include "tools/common/output.h"
 #include "tools/debugger/annotated_run.h"
 #include "tools/debugger/clock_position.h"
@@ -294,7 +295,7 @@ absl::Status SetRange(const Recording& recording, const TypedRange& range,
     if (!text.has_value() || recording.members().empty()) continue;
     std::string warning;
     const absl::StatusOr<RunPosition> position =
-        FindPosition(recording, *text, side, absl::LocalTimeZone(), &warning);
+        FindPosition(recording, *text, side, LocalZone(), &warning);
     if (!position.ok()) return position.status();
     if (!warning.empty()) {
       std::fprintf(stderr, "warning: %s\n", warning.c_str());

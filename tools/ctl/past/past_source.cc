@@ -10,8 +10,8 @@
 #include "raft/storage/archive/archive_view.h"
 #include "raft/storage/format/identity.h"
 #include "registry/ports/trace.h"
+#include "tools/common/clock_time.h"
 #include "tools/ctl/past/recorded_past.h"
-#include "tools/ctl/past/typed_time.h"
 
 namespace raregistry::tools::registryctl {
 
@@ -29,7 +29,7 @@ PastSource::PastSource(Invocation* ctl, bool has_point) : ctl_(*ctl) {
              "a data directory, a backup or a flight recording");
   if (!has_point) return;
   const auto set_time = [this](std::string_view text) {
-    const absl::StatusOr<absl::Time> time = ParseTypedTime(text);
+    const absl::StatusOr<absl::Time> time = ParseClockTime(text);
     if (time.ok()) at_ = *time;
     return time.status();
   };
@@ -37,8 +37,8 @@ PastSource::PastSource(Invocation* ctl, bool has_point) : ctl_(*ctl) {
             "the point in the past to read, as a local time (14:03 or "
             "'2026-03-01 14:03:07') or in RFC 3339 format");
   const auto set_age = [this](std::string_view text) {
-    const absl::StatusOr<absl::Duration> age = ParseTypedAge(text);
-    if (age.ok()) ago_ = absl::Now() - *age;
+    const absl::StatusOr<raft::Duration> age = ParseDuration(text);
+    if (age.ok()) ago_ = absl::Now() - absl::Microseconds(age->value());
     return age.status();
   };
   flags.Add(

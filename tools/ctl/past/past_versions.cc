@@ -12,10 +12,10 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/time/clock.h"
+#include "tools/common/clock_time.h"
 #include "tools/ctl/past/past_commands.h"
 #include "tools/ctl/past/past_operation.h"
 #include "tools/ctl/past/past_source.h"
-#include "tools/ctl/past/typed_time.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -87,10 +87,15 @@ class VersionWalk {
   absl::Status SetUntil(std::string_view text) {
     if (const auto number = ParseInteger(text); number.value_or(-1) >= 0) {
       until_ = Revision(static_cast<uint64_t>(*number));
-    } else if (const auto age = ParseTypedAge(text); age.ok()) {
-      until_time_ = absl::Now() - *age;
+    } else if (const auto age = ParseDuration(text); age.ok()) {
+      until_time_ = absl::Now() - absl::Microseconds(age->value());
     } else {
-      const absl::StatusOr<absl::Time> time = ParseTypedTime(text);
+      const absl::StatusOr<absl::Time> time = ParseClockTime(text);
+      if (!ClockTime::Parse(text).ok()) {
+        return absl::InvalidArgumentError(
+            absl::StrCat(time.status().message(),
+                         "; or give an age such as 30min, or a revision"));
+      }
       if (!time.ok()) return time.status();
       until_time_ = *time;
     }
