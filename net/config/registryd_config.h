@@ -3,6 +3,7 @@
 #define RAREGISTRY_NET_CONFIG_REGISTRYD_CONFIG_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,12 +37,12 @@ struct RegistrydConfig {
   int64_t election_ms = 300;
   int64_t session_ttl_ms = 24 * 3600 * 1000;
   std::string name_release = "early";  // or "lease"
-  int64_t snapshot_mib = 64;          // see registry::kSnapshotEveryBytes
-  int64_t memory_mib = 0;             // 0: see memory_limit.h
-  int64_t max_connections = 0;        // 0: see net/server/connection_limit.h
-  int64_t requests_per_second = 0;    // 0: any number
-  int64_t sessions_per_account = 0;   // likewise
-  int64_t founding_wait_ms = 1500;    // longer than a client's back-off
+  int64_t snapshot_mib = 64;           // see registry::kSnapshotEveryBytes
+  int64_t memory_mib = 0;              // 0: see memory_limit.h
+  int64_t max_connections = 0;         // 0: see net/server/connection_limit.h
+  int64_t requests_per_second = 0;     // 0: any number
+  int64_t sessions_per_account = 0;    // likewise
+  int64_t founding_wait_ms = 1500;     // longer than a client's back-off
   int64_t cluster_version = 0;        // the newest that it allows; 0: every one
   std::vector<raft::NodeId> absent;   // first members to begin without
   std::vector<raft::NodeId> joiners;  // listed, but not initial members
@@ -51,7 +52,7 @@ struct RegistrydConfig {
   int64_t recorder_mib = 16;  // 0: no flight recorder
   int64_t recorder_saved_mib = 256;
   int64_t past_hours = 24;
-  int64_t past_mib = 256;
+  std::optional<int64_t> past_mib;  // unset: it follows the size of the state
   std::string log_level = "info";
   std::string log_format = "text";
   std::string format;  // "if_empty": makes the data directory at the start

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <functional>
+#include <optional>
 #include <string_view>
 #include <system_error>
 
@@ -163,6 +164,19 @@ Setting Text(const char* key, std::string Config::*field,
 Setting Number(const char* key, int64_t Config::*field, int64_t min,
                int64_t max, const char* placeholder, const char* help) {
   return {key, field, kAsText, [=](Config* config, Flags* flags) {
+            flags->Number(key, &(config->*field), min, max, placeholder, help);
+          }};
+}
+
+// An unset value has no text, so that it stays unset when it is printed and
+// read.
+Setting Number(const char* key, std::optional<int64_t> Config::*field,
+               int64_t min, int64_t max, const char* placeholder,
+               const char* help) {
+  const auto show = [](const std::optional<int64_t>& value) {
+    return value.has_value() ? absl::StrCat(*value) : "";
+  };
+  return {key, field, show, [=](Config* config, Flags* flags) {
             flags->Number(key, &(config->*field), min, max, placeholder, help);
           }};
 }
@@ -358,7 +372,8 @@ Group LimitSettings() {
               "them"),
        Number("past_mib", &Config::past_mib, 0, 1 << 30, "MIB",
               "disk space for past states; the oldest are deleted first, and 0 "
-              "deletes all of them"),
+              "deletes all of them (default: 256 MiB plus four times the "
+              "largest snapshot that the node keeps)"),
        Number("memory_mib", &Config::memory_mib, 0, 1 << 30, "MIB",
               "memory limit of this node; the cluster rejects new names once "
               "any voting member has no memory left for them; 0 uses the "

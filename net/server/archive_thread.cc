@@ -7,7 +7,9 @@
 #include <chrono>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "net/runtime/event_loop.h"
+#include "raregistry/registry/top/top.pb.h"
 
 namespace raregistry::net {
 namespace {
@@ -30,8 +32,11 @@ uint64_t FreeBytesAt(const std::string& path) {
 
 ArchiveThread::ArchiveThread(PosixVfs* vfs, const ServerOptions& options)
     : log_(options.log),
+      age_(options.past_age),
       archive_(vfs, options.replica.data_dir,
-               {.age = options.past_age, .bytes = options.past_bytes},
+               {.age = options.past_age,
+                .bytes = options.past_bytes,
+                .snapshots = options.past_snapshots},
                [dir = options.replica.data_dir] { return FreeBytesAt(dir); }) {
   const auto under = [](std::mutex* mutex) {
     return [mutex](const std::function<void()>& work) {
@@ -106,6 +111,30 @@ bool ArchiveThread::busy() {
   return thread_.joinable() && !ended_;
 }
 
+void ArchiveThread::Describe(top::Upkeep* out) const {
+  using enum raft::storage::CoverageLimit;
+  const raft::storage::CoverageLimit why = cut_;
+  if (why == kNone) return;
+  top::PastCut* cut = out->mutable_past_cut();
+  cut->set_for_free_space(why == kFreeSpace);
+  cut->set_reach_micros(coverage_us_);
+  cut->set_wanted_micros(age_.value());
+}
+
+void ArchiveThread::WarnOfCut() const {
+  const int64_t seconds = archive_.coverage().value() / 1'000'000;
+  log_.Warn("past states reach back only ",
+            seconds < 120 ? absl::StrCat(seconds, " s")
+                          : absl::StrCat(seconds / 60, " min"),
+            " although past_hours is ", age_.value() / 3'600'000'000,
+            ", because the node has deleted older ones ",
+            archive_.cut() == raft::storage::CoverageLimit::kFreeSpace
+                ? "when its disk was short of space; free disk space"
+                : absl::StrCat("to stay within ", archive_.bytes_max() >> 20,
+                               " MiB; set a higher past_mib"),
+            " to keep more");
+}
+
 void ArchiveThread::Run() {
   pthread_setname_np(pthread_self(), "rareg-disk");
   setpriority(PRIO_PROCESS, 0, kArchiveNice);
@@ -126,6 +155,8 @@ void ArchiveThread::Run() {
     stepping.unlock();
     bytes_ = archive_.bytes();
     coverage_us_ = archive_.coverage().value();
+    cut_ = archive_.cut();
+    if (archive_.TakeNewCut()) WarnOfCut();
     more = result.value_or(false);
     if (!result.ok() && Now() >= next_warning) {
       next_warning = Now() + kArchiveWarningInterval;

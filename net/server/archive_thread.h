@@ -16,6 +16,10 @@
 #include "raft/storage/archive/archive.h"
 #include "registry/node/node.h"
 
+namespace raregistry::top {
+class Upkeep;
+}  // namespace raregistry::top
+
 namespace raregistry::net {
 
 class ArchiveThread {
@@ -27,6 +31,8 @@ class ArchiveThread {
   raft::storage::Vfs* vfs() { return archive_.vfs(); }
   uint64_t bytes() const { return bytes_; }
   raft::Duration coverage() const { return raft::Micros(coverage_us_); }
+  // Adds the loss of past states, if there is any.
+  void Describe(top::Upkeep* out) const;
 
   void OnTurnEnd(const registry::Node& node, bool up_to_date, raft::Time now);
   raft::Time NextDeadline() const;
@@ -38,12 +44,16 @@ class ArchiveThread {
  private:
   void Observe(const registry::Node& node);
   void Run();
+  void WarnOfCut() const;
 
   const Log log_;
+  const raft::Duration age_;
   raft::storage::Archive archive_;
   const bool was_active_ = archive_.active();
   std::atomic<uint64_t> bytes_ = 0;
   std::atomic<int64_t> coverage_us_ = 0;
+  std::atomic<raft::storage::CoverageLimit> cut_ =
+      raft::storage::CoverageLimit::kNone;
   raft::Time next_;
   bool up_to_date_ = true;  // in every turn since the last observation
   std::mutex counter_mutex_;

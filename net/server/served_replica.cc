@@ -52,6 +52,7 @@ void ServedReplica::Measure(const TcpTransport* transport,
   const auto upkeep = [this, gates](top::Upkeep* out) {
     out->set_files_rejected(!config_current_);
     DescribeCertificates(**gates, out);
+    past_->Describe(out);
   };
   const auto rejections = [transport, gates] {
     const TcpCounters& counters = transport->counters();

@@ -78,6 +78,7 @@ struct ServerOptions {
   // The limits of the archive of past states. 0 in either deletes the archive.
   raft::Duration past_age;
   uint64_t past_bytes = 0;
+  uint64_t past_snapshots = 0;  // see ArchiveLimits::snapshots
 };
 
 class Server {

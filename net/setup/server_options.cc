@@ -13,6 +13,11 @@
 namespace raregistry::net {
 namespace {
 
+// The limit of the archive without `past_mib`. raft/storage/FORMAT.md explains
+// why a rewrite of the whole state needs that much.
+constexpr int64_t kUsualPastMib = 256;
+constexpr uint64_t kUsualPastSnapshots = 4;
+
 bool HasRecorder(const RegistrydConfig& config) {
   return config.recorder_mib > 0 && config.record.empty();
 }
@@ -100,7 +105,9 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.recordings_bytes = static_cast<uint64_t>(config.recorder_saved_mib)
                              << 20;
   options.past_age = raft::Millis(config.past_hours * 3'600'000);
-  options.past_bytes = static_cast<uint64_t>(config.past_mib) << 20;
+  options.past_bytes =
+      static_cast<uint64_t>(config.past_mib.value_or(kUsualPastMib)) << 20;
+  options.past_snapshots = config.past_mib ? 0 : kUsualPastSnapshots;
   options.replica.data_dir = config.data_dir;
   options.replica.members = config.cluster;
   options.replica.cluster = ClusterIdOf(config.cluster_token);

@@ -59,6 +59,7 @@ enum class Condition : uint8_t {
   kNotQueried,
   kRelayed,
   kOutOfReach,
+  kPastCut,
   kNameExpires,
   kLongHandler,
   kMainClient,

@@ -20,6 +20,7 @@ constexpr uint64_t kOutlierFactor = 4;
 constexpr uint64_t kOutlierLinkMicros = 40'000;
 constexpr uint64_t kSlowSyncMicros = 100'000;
 constexpr uint64_t kStalledSyncMicros = 2'000'000;
+constexpr uint64_t kMinuteMicros = 60'000'000;
 // The limit of the alert rule.
 constexpr uint64_t kMessageWaitMicros = 300'000'000;
 
@@ -73,6 +74,8 @@ class NodeChecks {
       CheckRoom(node);
       CheckFiles(node);
     }
+    CheckPast(/*for_free_space=*/true);
+    CheckPast(/*for_free_space=*/false);
     CheckMessages();
     CheckDispute();
     AddWhatStatusSays();
@@ -239,6 +242,30 @@ class NodeChecks {
       found_.Add(kFilesRejected, node.name,
                  " has rejected its new configuration or certificates");
     }
+  }
+
+  // The nodes of a busy cluster all reach the same limit, and share a notice.
+  void CheckPast(bool for_free_space) {
+    std::string names;
+    top::PastCut best;
+    for (const NodeView& node : view_.nodes) {
+      const top::PastCut& cut = node.report.upkeep().past_cut();
+      if (!node.report.upkeep().has_past_cut() ||
+          cut.for_free_space() != for_free_space) {
+        continue;
+      }
+      absl::StrAppend(&names, names.empty() ? "" : ", ", node.name);
+      if (cut.reach_micros() >= best.reach_micros()) best = cut;
+    }
+    if (names.empty()) return;
+    found_.Add(kPastCut, names, " deleted past states ",
+               for_free_space ? "to free disk space"
+                              : "to limit the size of the archive",
+               "; the rest covers ",
+               best.reach_micros() < kMinuteMicros
+                   ? "less than a minute"
+                   : "at most " + TopTimeText(best.reach_micros()),
+               " instead of ", TopTimeText(best.wanted_micros()));
   }
 
   // Any other node may be cut off, and have messages that ran long ago.

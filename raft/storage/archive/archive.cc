@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "raft/storage/archive/archive_view.h"
 #include "raft/storage/archive/keeping_vfs.h"
 #include "raft/storage/archive/mark_writer.h"
 #include "raft/storage/format/identity.h"
@@ -114,13 +113,22 @@ struct Archive::Impl {
     uint64_t written = 0;
   } packing;
   Duration coverage;
+  struct Cut {
+    CoverageLimit why = CoverageLimit::kNone;
+    Duration coverage;  // when it was last judged
+    bool told_of_size = false;
+    bool told_of_space = false;
+    bool is_new = false;
+  } cut;
 
   absl::Status Start();
   uint64_t Sum(uint64_t StoredFile::*size) const;
+  uint64_t BytesMax() const;
   bool Delete(StoredFiles* files, uint64_t from, uint64_t to);
   bool IsWorthKeeping(const ReplayBase& before, const ReplayBase& base) const;
   std::vector<ReplayBase> ThinSnapshots(Index horizon);
   void Expire();
+  void JudgeCut();
   absl::StatusOr<bool> Pack();
   absl::Status PackPart(StoredFile* segment);
 };
@@ -148,6 +156,17 @@ uint64_t Archive::Impl::Sum(uint64_t StoredFile::*size) const {
   return sum;
 }
 
+// Live snapshots count, because a job that enlarges the state needs room for
+// its log. Archived ones count, because a job that deletes the state leaves
+// only small live ones.
+uint64_t Archive::Impl::BytesMax() const {
+  uint64_t largest = 0;
+  for (const auto& [index, file] : snapshots) {
+    largest = std::max(largest, file.bytes);
+  }
+  return limits.bytes + limits.snapshots * largest;
+}
+
 // Deletes the archived files in [from, to), and returns whether there were any.
 bool Archive::Impl::Delete(StoredFiles* files, uint64_t from, uint64_t to) {
   const size_t before = files->size();
@@ -164,6 +183,9 @@ bool Archive::Impl::Delete(StoredFiles* files, uint64_t from, uint64_t to) {
 // expire, so that log must be large or old enough.
 bool Archive::Impl::IsWorthKeeping(const ReplayBase& before,
                                    const ReplayBase& base) const {
+  // Otherwise, a state that has grown could be kept as a small snapshot and a
+  // long log, which would exceed BytesMax as soon as a job deletes the state.
+  if (limits.snapshots > 0 && base.bytes > 2 * before.bytes) return true;
   uint64_t log_bytes = 0;
   for (uint64_t number = before.segment; number < base.segment; ++number) {
     if (!segments.contains(number + 1)) return true;
@@ -220,16 +242,17 @@ void Archive::Impl::Expire() {
     deleted |= Delete(&segments, 0, bases[i].segment);
     if (deleted && why != kNone) {
       oldest = Index(bases[i].index);
-      WriteCoverageLimit(vfs, dir, why).IgnoreError();
+      keeping.SetLimit(why);
     }
     const uint64_t size = Sum(&StoredFile::bytes);
+    const uint64_t most = BytesMax();
     if (i + 1 < bases.size() && bases[i + 1].index <= horizon.value()) {
       why = kAge;
     } else if (before - size < missing) {
       why = kFreeSpace;
-    } else if (Sum(&StoredFile::packed_bytes) > limits.bytes ||
-               size - std::min(size, limits.backlog_bytes) > limits.bytes) {
-      why = bases[i].bytes > limits.bytes ? kSnapshotSize : kBytes;
+    } else if (Sum(&StoredFile::packed_bytes) > most ||
+               size - std::min(size, limits.backlog_bytes) > most) {
+      why = bases[i].bytes > most ? kSnapshotSize : kBytes;
     } else {
       break;
     }
@@ -237,8 +260,32 @@ void Archive::Impl::Expire() {
   coverage = marks.AgeOf(oldest);
 }
 
-// Packs only what does not fit otherwise. The newest segment comes first,
-// because it will stay longest.
+void Archive::Impl::JudgeCut() {
+  using enum CoverageLimit;
+  const CoverageLimit why = keeping.limit();
+  // A full disk may have taken files since the coverage was computed.
+  if (keeping.AddChanges(0) > 0) return;
+  const int64_t half = limits.age.value() / 2;
+  const int64_t lost =
+      std::exchange(cut.coverage, coverage).value() - coverage.value();
+  // The coverage of a busy node rises and falls with each expiry. Only a
+  // recovery or a large loss deserves another warning.
+  if (coverage >= limits.age || lost >= half) {
+    cut.told_of_size = cut.told_of_space = false;
+  }
+  const bool early = why == kBytes || why == kSnapshotSize || why == kFreeSpace;
+  cut.why = early && coverage.value() < half ? why : kNone;
+  if (cut.why == kNone) {
+    cut.is_new = false;
+    return;
+  }
+  bool& told = why == kFreeSpace ? cut.told_of_space : cut.told_of_size;
+  cut.is_new |= !std::exchange(told, true);
+}
+
+// Packs only beyond `limits.bytes`. Padding must not fill the room for
+// snapshots, because the disk may lack that room. The newest segment comes
+// first, because it will stay longest.
 absl::StatusOr<bool> Archive::Impl::Pack() {
   if (packing.segment == 0 && Sum(&StoredFile::bytes) > limits.bytes) {
     for (const auto& [number, file] : segments) {
@@ -300,6 +347,9 @@ void Archive::Activate() { impl_->keeping.Activate(); }
 bool Archive::active() const { return impl_->keeping.active(); }
 uint64_t Archive::bytes() const { return impl_->Sum(&StoredFile::bytes); }
 Duration Archive::coverage() const { return impl_->coverage; }
+uint64_t Archive::bytes_max() const { return impl_->BytesMax(); }
+CoverageLimit Archive::cut() const { return impl_->cut.why; }
+bool Archive::TakeNewCut() { return std::exchange(impl_->cut.is_new, false); }
 
 void Archive::Observe(const Observation& observation) {
   if (active() && impl_->enabled) impl_->marks.Observe(observation);
@@ -320,6 +370,7 @@ absl::StatusOr<bool> Archive::Step() {
     self.keeping.AddChanges(-changes);
   }
   self.Expire();
+  self.JudgeCut();
   absl::StatusOr<bool> more = self.Pack();
   if (!status.ok() && !more.value_or(false)) return status;
   return more;

@@ -10,6 +10,7 @@
 #include <string>
 
 #include "raft/base/types.h"
+#include "raft/storage/archive/archive_view.h"
 #include "raft/storage/archive/marks.h"
 #include "raft/storage/format/vfs.h"
 
@@ -19,12 +20,18 @@ struct ArchiveLimits {
   // Zero in either deletes the archive.
   Duration age;
   uint64_t bytes = 0;
+  // The archive may exceed `bytes` by so many times its largest snapshot, which
+  // may be a live one.
+  uint64_t snapshots = 0;
   // The archive leaves this much free, plus the size of two snapshots.
   uint64_t free_bytes = 256 << 20;
   // The padding that may exceed `bytes` while it waits to be packed.
   uint64_t backlog_bytes = 256 << 20;
   // One step packs this much of a segment.
   uint64_t step_bytes = 512 << 10;
+  // Nothing expires because of a step of the clock until the node has run this
+  // long with the new time. With zero, the clock is always trusted.
+  Duration clock_patience = Millis(3'600'000);
 };
 
 // After SetLocks, any thread may use vfs(), Activate and active().
@@ -62,6 +69,14 @@ class Archive {
   // As of the last step: the size of the archive, and how far back times reach.
   uint64_t bytes() const;
   Duration coverage() const;
+  // As of the last step: the size that the archive may have.
+  uint64_t bytes_max() const;
+  // As of the last step: why the coverage is less than half of the age limit.
+  // It is kNone unless files were deleted for size or space, in any life.
+  CoverageLimit cut() const;
+  // Whether cut() has become worth a warning since the last call. A limit that
+  // keeps deleting files is worth only one.
+  bool TakeNewCut();
 
  private:
   struct Impl;

@@ -105,14 +105,18 @@ bool IsArchivedName(std::string_view name) {
   return ParseSegmentName(name) || ParseSnapshotFileName(name);
 }
 
-CoverageLimit ReadCoverageLimit(Vfs* vfs, const std::string& data_dir) {
-  const auto names = vfs->List(absl::StrCat(data_dir, "/", kPastFolder));
-  for (size_t i = 0; names.ok() && i < kLimitNames.size(); ++i) {
-    if (std::ranges::count(*names, std::string(kLimitNames[i])) > 0) {
+CoverageLimit CoverageLimitAmong(const std::vector<std::string>& names) {
+  for (size_t i = 0; i < kLimitNames.size(); ++i) {
+    if (std::ranges::count(names, std::string(kLimitNames[i])) > 0) {
       return static_cast<CoverageLimit>(i);
     }
   }
   return CoverageLimit::kNone;
+}
+
+CoverageLimit ReadCoverageLimit(Vfs* vfs, const std::string& data_dir) {
+  const auto names = vfs->List(absl::StrCat(data_dir, "/", kPastFolder));
+  return names.ok() ? CoverageLimitAmong(*names) : CoverageLimit::kNone;
 }
 
 // The name of an empty file needs no space, and changes atomically.

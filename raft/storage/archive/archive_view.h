@@ -25,6 +25,8 @@ enum class CoverageLimit : uint8_t {
   kFreeSpace,
   kDisabled,
 };
+// `names` are those of the files in the directory `past`.
+CoverageLimit CoverageLimitAmong(const std::vector<std::string>& names);
 CoverageLimit ReadCoverageLimit(Vfs* vfs, const std::string& data_dir);
 absl::Status WriteCoverageLimit(Vfs* vfs, const std::string& data_dir,
                                 CoverageLimit limit);

@@ -47,8 +47,9 @@ class RetryingFile : public File {
 
 KeepingVfs::KeepingVfs(Vfs* vfs, std::string data_dir, bool enabled)
     : vfs_(vfs), dir_(std::move(data_dir)), enabled_(enabled) {
-  active_ = vfs_->List(absl::StrCat(dir_, "/", kPastFolder)).ok() ||
-            !ArchivedPaths().empty();
+  const auto names = vfs_->List(absl::StrCat(dir_, "/", kPastFolder));
+  active_ = names.ok() || !ArchivedPaths().empty();
+  if (names.ok()) limit_ = CoverageLimitAmong(*names);
 }
 
 bool KeepingVfs::active() const {
@@ -60,6 +61,18 @@ bool KeepingVfs::active() const {
 int64_t KeepingVfs::AddChanges(int64_t count) {
   with_counters([&] { count = changes_ += count; });
   return count;
+}
+
+CoverageLimit KeepingVfs::limit() const {
+  CoverageLimit limit = CoverageLimit::kNone;
+  with_counters([&] { limit = limit_; });
+  return limit;
+}
+
+// A full disk may refuse the file, but this life still reports the loss.
+void KeepingVfs::SetLimit(CoverageLimit why) {
+  with_counters([&] { limit_ = why; });
+  WriteCoverageLimit(vfs_, dir_, why).IgnoreError();
 }
 
 absl::StatusOr<std::unique_ptr<File>> KeepingVfs::Open(const std::string& path,
@@ -117,8 +130,8 @@ bool KeepingVfs::Clear(CoverageLimit why, size_t mark_files) {
   }
   if (paths.empty()) return was_packing;
   for (const std::string& path : paths) vfs_->Remove(path).IgnoreError();
-  WriteCoverageLimit(vfs_, dir_, why).IgnoreError();
   AddChanges(1);
+  SetLimit(why);
   return true;
 }
 

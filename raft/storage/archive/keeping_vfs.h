@@ -53,6 +53,9 @@ class KeepingVfs : public Vfs {
   // Adds to the number of changes that Archive::Step has not seen, and returns
   // it.
   int64_t AddChanges(int64_t count);
+  // What has last deleted archived files, also in an earlier life.
+  CoverageLimit limit() const;
+  void SetLimit(CoverageLimit why);
 
   // See Archive::SetLocks.
   Archive::Locked with_counters = [](const auto& work) { work(); };
@@ -66,6 +69,7 @@ class KeepingVfs : public Vfs {
   const bool enabled_;
   bool active_ = false;
   int64_t changes_ = 1;
+  CoverageLimit limit_ = CoverageLimit::kNone;
 };
 
 }  // namespace raregistry::raft::storage

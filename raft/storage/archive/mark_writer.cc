@@ -15,6 +15,13 @@ constexpr uint64_t kMarkFileBytesMax = 128 << 10;
 constexpr size_t kPendingMarksMax = 600;
 constexpr int64_t kMarkLengthMaxMs = 600'000;
 
+int64_t CoveredMs(const Mark& mark) { return mark.until_ms - mark.unix_ms + 1; }
+
+// Even the shortest mark stands for one observation.
+int64_t RunningMs(const Mark& mark) {
+  return std::max(CoveredMs(mark), kMarkInterval.value() / 1000);
+}
+
 }  // namespace
 
 int64_t MarkWriter::FileMs() const {
@@ -46,6 +53,10 @@ absl::Status MarkWriter::Load() {
     if (!size.ok() || !marks.ok() || marks->empty()) continue;
     found = {number, RoundUp(*size, kMarkBytes), marks->front().unix_ms,
              marks->back()};
+    for (const Mark& mark : *marks) {
+      found.covered_ms += CoveredMs(mark);
+      Remember(mark, /*grown=*/false);
+    }
   }
   cluster_ = identity->cluster;
   return absl::OkStatus();
@@ -72,6 +83,8 @@ absl::Status MarkWriter::Write(const Mark& mark) {
   const bool begins = files_.empty() || (full && !grows);
   if (begins) to = {.number = to.number + 1, .begin_ms = mark.unix_ms};
   if (!grows) to.bytes += kMarkBytes;
+  to.covered_ms +=
+      CoveredMs(mark) - (grows ? CoveredMs(files_.back().last) : 0);
   to.last = mark;
   const std::string path = MarkFilePath(dir_, to.number);
   auto file = vfs_->Open(path, OpenMode::kReadWrite);
@@ -84,6 +97,7 @@ absl::Status MarkWriter::Write(const Mark& mark) {
       (*file)->Write(to.bytes - kMarkBytes, EncodeMark(mark, *cluster_));
   if (status.ok()) {
     (begins ? files_.emplace_back() : files_.back()) = to;
+    Remember(mark, grows);
   } else if (begins) {
     // On a full disk, only the newest file is spared, so it must have marks.
     vfs_->Remove(path).IgnoreError();
@@ -91,12 +105,44 @@ absl::Status MarkWriter::Write(const Mark& mark) {
   return status;
 }
 
+void MarkWriter::Remember(const Mark& mark, bool grown) {
+  if (grown && !recent_.empty()) {
+    recent_ms_ -= RunningMs(recent_.back());
+    recent_.pop_back();
+  }
+  recent_.push_back(mark);
+  recent_ms_ += RunningMs(mark);
+  const int64_t patience_ms = limits_.clock_patience.value() / 1000;
+  while (!recent_.empty() &&
+         recent_ms_ - RunningMs(recent_.front()) >= patience_ms) {
+    recent_ms_ -= RunningMs(recent_.front());
+    recent_.pop_front();
+  }
+}
+
+// Each recent mark and the running time after it tell what time it is now. The
+// earliest result counts. The marks are on the disk, so a node that restarts
+// with a wrong clock still doubts it, and short lives add up to trust in it.
+int64_t MarkWriter::TrustedMs() const {
+  int64_t now_ms = latest_.unix_ms;
+  int64_t later_ms = recent_ms_;
+  for (const Mark& mark : recent_) {
+    later_ms -= RunningMs(mark);
+    now_ms = std::min(now_ms, mark.until_ms + later_ms);
+  }
+  return now_ms;
+}
+
 // A file from a clock that was ahead expires once later files span the limit.
 // The newest expired file stays, because it has the result.
 Index MarkWriter::Expire() {
   const int64_t limit_ms = limits_.age.value() / 1000;
-  const auto span = [](const MarkFile& file) {
-    return file.last.until_ms - file.begin_ms + 1;
+  const int64_t now_ms = TrustedMs();
+  // Steps of the clock within a file move its ends apart.
+  const auto span = [this](const MarkFile& file) {
+    return limits_.clock_patience > Duration()
+               ? file.covered_ms
+               : file.last.until_ms - file.begin_ms + 1;
   };
   int64_t later_ms = 0;
   for (const MarkFile& file : files_) later_ms += span(file);
@@ -104,7 +150,7 @@ Index MarkWriter::Expire() {
   Index horizon;
   for (const MarkFile& file : files_) {
     later_ms -= span(file);
-    const int64_t clock_ms = latest_.unix_ms - file.last.until_ms;
+    const int64_t clock_ms = now_ms - file.last.until_ms;
     if (std::max(later_ms, clock_ms) < limit_ms) break;
     horizon = std::max(horizon, file.last.applied.index);
     ++expired;

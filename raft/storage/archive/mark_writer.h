@@ -2,6 +2,7 @@
 #ifndef RAREGISTRY_RAFT_STORAGE_ARCHIVE_MARK_WRITER_H_
 #define RAREGISTRY_RAFT_STORAGE_ARCHIVE_MARK_WRITER_H_
 
+#include <deque>
 #include <optional>
 #include <string>
 #include <utility>
@@ -33,11 +34,15 @@ class MarkWriter {
     uint64_t bytes = 0;
     int64_t begin_ms = 0;
     Mark last;
+    int64_t covered_ms = 0;  // by all its marks
   };
 
   int64_t FileMs() const;
   absl::Status Load();
   absl::Status Write(const Mark& mark);
+  // With `grown`, `mark` replaces the last mark.
+  void Remember(const Mark& mark, bool grown);
+  int64_t TrustedMs() const;
 
   Vfs* const vfs_;
   const std::string dir_;
@@ -46,6 +51,10 @@ class MarkWriter {
   std::vector<MarkFile> files_;
   Observation latest_;
   std::vector<Mark> pending_;  // The last mark stays, because it can grow.
+  // The last written marks, as far back as the patience with the clock reaches,
+  // and the running time that they stand for.
+  std::deque<Mark> recent_;
+  int64_t recent_ms_ = 0;
   // AgeOf has looked up this file number and index, and found `aged_ms_`.
   std::pair<uint64_t, Index> aged_;
   int64_t aged_ms_ = 0;
