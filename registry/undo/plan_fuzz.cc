@@ -1,4 +1,5 @@
 // Reads the input as a plan or an undo file, and as the entries of one block.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -13,7 +14,16 @@ namespace {
 
 void FuzzPlan(const raft::Bytes& file) {
   const absl::StatusOr<UndoPlan> plan = DecodePlan(file);
+  size_t visits = 0;
+  const absl::StatusOr<UndoPlan> visited = VisitPlan(
+      [&file](uint64_t offset, size_t size) {
+        offset = std::min(offset, file.size());
+        return file.Slice(offset, std::min(size, file.size() - offset));
+      },
+      [&visits](const auto&...) { ++visits; });
   if (!plan.ok()) return;
+  // A file that no release writes can repeat a key, or void a settled step.
+  if (visited.ok()) CHECK_GE(visits, plan->steps.size());
   CHECK_LE(plan->intact_bytes, file.size());
   // Cutting off the torn tail must change nothing.
   const auto cut = DecodePlan(file.Slice(0, plan->intact_bytes));

@@ -43,20 +43,26 @@ absl::StatusOr<RecordUndo> RecordUndo::Start(UndoPlan plan,
                                              const raft::Bytes& undo_file,
                                              const UndoOptions& options) {
   RecordUndo undo;
-  plan.header.reverts = plan.id;
+  const uint64_t continues = std::exchange(plan.header.continues, 0);
+  plan.header.reverts = continues != 0 ? continues : plan.id;
   undo.writer_.Header(plan.header);
   if (!IsTornCopy(undo_file.view(), PlanWriter(undo.writer_).Take())) {
     absl::StatusOr<UndoPlan> earlier = DecodePlan(undo_file);
     if (!earlier.ok()) return earlier.status();
-    if (earlier->header.reverts != plan.id) {
+    if (earlier->header.reverts != plan.header.reverts) {
       return absl::FailedPreconditionError("the file belongs to another plan");
     }
     undo.earlier_ = *std::move(earlier);
     undo.writer_ = PlanWriter(undo.intact_bytes());
+  } else if (continues != 0) {
+    return absl::FailedPreconditionError("the file is missing or empty");
   }
   for (const std::string& key : undo.earlier_.finished) {
     if (plan.steps.erase(key) > 0) undo.outcomes_[key] = UndoOutcome::kEarlier;
   }
+  // The next plan replaces this plan, and must keep the keys that are left.
+  if (continues != 0) undo.doubtful_ = plan.steps;
+  undo.keys_with_work_ = plan.steps.size();
   undo.options_ = options;
   undo.plan_ = std::move(plan);
   return undo;
@@ -93,6 +99,28 @@ std::optional<UndoRound> RecordUndo::Next() {
   }
   round.append = writer_.Take();
   return round;
+}
+
+std::string RecordUndo::DoubtfulPlan() const {
+  const auto in_doubt = [](const auto& one) {
+    return one.second == UndoOutcome::kDoubtful;
+  };
+  if (std::ranges::none_of(outcomes_, in_doubt)) return "";
+  PlanHeader header = plan_.header;
+  header.continues = std::exchange(header.reverts, 0);
+  PlanWriter writer;
+  writer.Header(header);
+  std::string file;
+  for (const auto& [key, step] : doubtful_) {
+    const auto outcome = outcomes_.find(key);
+    if (outcome == outcomes_.end() ||
+        outcome->second >= UndoOutcome::kWritten) {
+      writer.Step(key, step);
+    }
+    if (writer.buffered() >= kPlanBlockBytes) file += writer.Take();
+  }
+  writer.End();
+  return file + writer.Take();
 }
 
 void RecordUndo::FillBatch() {
@@ -136,17 +164,24 @@ std::optional<CallBody> RecordUndo::CallFor(const Item& item) {
     return ReadOperation(ListRecords{type, KeyRange::OfKey(item.key)});
   }
   if (phase_ != Phase::kSave) return std::nullopt;
+  const raft::Bytes current = item.current.value_or(raft::Bytes());
   if (const std::optional<UndoOutcome> outcome = WhyNotSave(item)) {
     outcomes_[item.key] = *outcome;
+    if (*outcome == UndoOutcome::kUnchanged) --keys_with_work_;
+    if (*outcome == UndoOutcome::kDoubtful && item.attempt.has_value()) {
+      doubtful_[item.key] = {item.step.value, item.modified,
+                             static_cast<uint32_t>(current.size()),
+                             item.attempt->token};
+    }
     if (*outcome < UndoOutcome::kWritten) {
       writer_.Finished(item.key, item.modified);
     }
     return std::nullopt;
   }
   const std::string_view wanted = item.step.value.view();
-  writer_.Step(item.key, {item.current.value_or(raft::Bytes()), item.modified,
-                          static_cast<uint32_t>(wanted.size()), item.token,
-                          PlanDigest(wanted)});
+  writer_.Step(item.key,
+               {current, item.modified, static_cast<uint32_t>(wanted.size()),
+                item.token, PlanDigest(wanted)});
   return Operation(SaveRecord{type, item.key, item.token, std::string(wanted)});
 }
 
@@ -160,7 +195,12 @@ std::optional<UndoOutcome> RecordUndo::WhyNotSave(const Item& item) const {
   //   the next run reverts that write, although it came after the repair
   // An absent record has no revision. It is known to be untouched only if the
   // name has passed directly from the killed run to this run.
+  // A plan for doubtful records may overwrite in spite of the one attempt that
+  // it names. If its own run is killed, the new attempt is in doubt again.
   if (item.attempt.has_value()) {
+    if (options_.overwrite && item.step.token == item.attempt->token) {
+      return std::nullopt;
+    }
     const bool untouched =
         item.modified == item.attempt->modified &&
         (!current.empty() || item.attempt_fenced == item.token);

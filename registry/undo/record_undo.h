@@ -49,7 +49,8 @@ struct UndoRound {
 class RecordUndo {
  public:
   // `undo_file` is empty in the first run. Fails if that file is corrupt, or
-  // belongs to another plan.
+  // belongs to another plan. A plan for doubtful records needs the undo file of
+  // the plan that it continues.
   static absl::StatusOr<RecordUndo> Start(UndoPlan plan,
                                           const raft::Bytes& undo_file,
                                           const UndoOptions& options);
@@ -67,6 +68,11 @@ class RecordUndo {
     return outcomes_;
   }
   const std::optional<Failure>& failure() const { return failure_; }
+  // Whether earlier runs had finished, or this run found unchanged, every key.
+  bool HadNothingToDo() const { return keys_with_work_ == 0; }
+  // Returns the file of a plan for the doubtful records, or an empty string if
+  // this run found none. That plan restores them only with `overwrite`.
+  std::string DoubtfulPlan() const;
 
  private:
   enum class Phase : uint8_t { kCheck, kClaim, kRelease, kRead, kSave, kEnd };
@@ -103,6 +109,8 @@ class RecordUndo {
   std::vector<Item> batch_;
   std::vector<size_t> called_;  // the items of the round's last calls
   std::map<std::string, UndoOutcome> outcomes_;
+  std::map<std::string, PlanStep> doubtful_;
+  size_t keys_with_work_ = 0;
   std::optional<Failure> failure_;
 };
 

@@ -18,6 +18,9 @@ using raft::little_endian::Put;
 // FORMAT.
 constexpr size_t kBlockHeadBytes = 16;
 constexpr size_t kEntryHeadBytes = 39;
+// A batch of the largest records takes 17 MiB. Without this limit, a corrupt
+// size could make a reader load the whole file.
+constexpr size_t kBlockBytesMax = 32 << 20;
 enum class PlanEntry : uint8_t {
   kHeader = 1,
   kStep,
@@ -37,16 +40,46 @@ void PutEntry(PlanEntry kind, std::string_view key, std::string_view value,
 }
 
 // Returns the entries of the block at `offset`, or nothing if it is not intact.
-raft::Bytes BlockAt(const raft::Bytes& file, size_t offset) {
-  const std::string_view rest = file.view().substr(offset);
-  if (rest.size() < kBlockHeadBytes || Get<uint64_t>(rest, 0) != offset) {
-    return {};
+absl::StatusOr<raft::Bytes> BlockAt(const PlanSource& read, uint64_t offset) {
+  absl::StatusOr<raft::Bytes> head = read(offset, kBlockHeadBytes);
+  if (!head.ok()) return head;
+  if (head->size() < kBlockHeadBytes ||
+      Get<uint64_t>(head->view(), 0) != offset) {
+    return raft::Bytes();
   }
-  const auto size = Get<uint32_t>(rest, 8);
-  if (size > rest.size() - kBlockHeadBytes) return {};
-  const raft::Bytes block = file.Slice(offset + kBlockHeadBytes, size);
-  const bool intact = raft::Crc32c(block.view()) == Get<uint32_t>(rest, 12);
-  return intact ? block : raft::Bytes();
+  const auto size = Get<uint32_t>(head->view(), 8);
+  if (size > kBlockBytesMax) return raft::Bytes();
+  absl::StatusOr<raft::Bytes> block = read(offset + kBlockHeadBytes, size);
+  if (!block.ok()) return block;
+  const bool intact =
+      block->size() == size &&
+      raft::Crc32c(block->view()) == Get<uint32_t>(head->view(), 12);
+  return intact ? *block : raft::Bytes();
+}
+
+absl::Status CorruptAfter(uint64_t offset) {
+  return absl::DataLossError(
+      absl::StrCat("the file is corrupt or truncated after byte ", offset));
+}
+
+// Checks what follows the intact bytes. Each block of an undo file is synced
+// before the next is written, so only the last block can tear.
+absl::Status CheckPlanTail(const PlanSource& read, const UndoPlan& plan) {
+  constexpr size_t kWindowBytes = 1 << 16;
+  for (uint64_t start = plan.intact_bytes;; start += kWindowBytes) {
+    const auto window = read(start, kWindowBytes + kBlockHeadBytes);
+    if (!window.ok()) return window.status();
+    if (plan.header.reverts == 0 && (!plan.complete || !window->empty())) {
+      return CorruptAfter(plan.intact_bytes);
+    }
+    if (window->empty()) return absl::OkStatus();
+    for (size_t i = 0; i + kBlockHeadBytes < window->size(); ++i) {
+      if (Get<uint64_t>(window->view(), i) != start + i) continue;
+      const absl::StatusOr<raft::Bytes> block = BlockAt(read, start + i);
+      if (!block.ok()) return block.status();
+      if (!block->empty()) return CorruptAfter(plan.intact_bytes);
+    }
+  }
 }
 
 // Moves the first entry of `block` into `plan`. Returns whether it is valid.
@@ -70,6 +103,9 @@ bool TakeEntry(raft::Bytes* block, UndoPlan* plan) {
     case PlanEntry::kHeader:
       plan->header = {raft::ClusterId(numbers[0]), raft::FoundingId(numbers[1]),
                       key, Revision(numbers[2]), numbers[3]};
+      if (value.size() == sizeof(uint64_t)) {
+        plan->header.continues = Get<uint64_t>(value.view(), 0);
+      }
       return !key.empty();
     case PlanEntry::kStep:
       plan->steps[key] = {value, Revision(numbers[0]),
@@ -91,6 +127,32 @@ bool TakeEntry(raft::Bytes* block, UndoPlan* plan) {
   return false;
 }
 
+// `after_block` may remove what later entries cannot change.
+absl::StatusOr<UndoPlan> ScanPlan(
+    const PlanSource& read, const std::function<void(UndoPlan*)>& after_block) {
+  const absl::StatusOr<raft::Bytes> magic = read(0, kPlanMagic.size());
+  if (!magic.ok()) return magic.status();
+  if (magic->view() != kPlanMagic) {
+    return absl::InvalidArgumentError(
+        "the file is neither a plan nor an undo file");
+  }
+  UndoPlan plan;
+  plan.intact_bytes = kPlanMagic.size();
+  while (true) {
+    absl::StatusOr<raft::Bytes> block = BlockAt(read, plan.intact_bytes);
+    if (!block.ok()) return block.status();
+    if (block->empty()) break;
+    const size_t size = kBlockHeadBytes + block->size();
+    while (!block->empty()) {
+      if (!TakeEntry(&*block, &plan)) return CorruptAfter(plan.intact_bytes);
+    }
+    plan.intact_bytes += size;
+    after_block(&plan);
+  }
+  if (absl::Status tail = CheckPlanTail(read, plan); !tail.ok()) return tail;
+  return plan;
+}
+
 }  // namespace
 
 uint64_t PlanDigest(std::string_view bytes) {
@@ -100,37 +162,41 @@ uint64_t PlanDigest(std::string_view bytes) {
 }
 
 absl::StatusOr<UndoPlan> DecodePlan(const raft::Bytes& file) {
-  if (!file.view().starts_with(kPlanMagic)) {
-    return absl::InvalidArgumentError(
-        "the file is neither a plan nor an undo file");
-  }
-  UndoPlan plan;
-  size_t offset = kPlanMagic.size();
-  const auto corrupt = [&offset] {
-    return absl::DataLossError(
-        absl::StrCat("the file is corrupt or truncated after byte ", offset));
+  const auto read = [&file](uint64_t offset, size_t size) {
+    if (offset >= file.size()) return raft::Bytes();
+    return file.Slice(offset, std::min(size, file.size() - offset));
   };
-  for (raft::Bytes block; !(block = BlockAt(file, offset)).empty();) {
-    const size_t size = kBlockHeadBytes + block.size();
-    while (!block.empty()) {
-      if (!TakeEntry(&block, &plan)) return corrupt();
+  absl::StatusOr<UndoPlan> plan = ScanPlan(read, [](UndoPlan*) {});
+  if (plan.ok()) {
+    plan->id = PlanDigest(file.view().substr(0, plan->intact_bytes));
+  }
+  return plan;
+}
+
+absl::StatusOr<UndoPlan> VisitPlan(const PlanSource& read,
+                                   const PlanVisitor& visit) {
+  // A later entry of an undo file can void or replace an uncertain step.
+  const auto flush = [&visit](UndoPlan* plan, bool at_end) {
+    for (auto step = plan->steps.begin(); step != plan->steps.end();) {
+      if (!at_end && plan->header.reverts != 0 && step->second.uncertain()) {
+        ++step;
+        continue;
+      }
+      visit(plan->header, step->first, step->second);
+      step = plan->steps.erase(step);
     }
-    offset += size;
-  }
-  if (plan.header.reverts == 0 && (!plan.complete || offset < file.size())) {
-    return corrupt();
-  }
-  // Each block is synced before the next is written, so only the last can tear.
-  for (size_t later = offset; later < file.size(); ++later) {
-    if (!BlockAt(file, later).empty()) return corrupt();
-  }
-  plan.intact_bytes = offset;
-  plan.id = PlanDigest(file.view().substr(0, offset));
+    plan->finished.clear();
+  };
+  absl::StatusOr<UndoPlan> plan = ScanPlan(
+      read, [&flush](UndoPlan* so_far) { flush(so_far, /*at_end=*/false); });
+  if (plan.ok()) flush(&*plan, /*at_end=*/true);
   return plan;
 }
 
 void PlanWriter::Header(const PlanHeader& header) {
-  PutEntry(PlanEntry::kHeader, header.registry, "",
+  std::string continues;
+  if (header.continues != 0) Put(header.continues, &continues);
+  PutEntry(PlanEntry::kHeader, header.registry, continues,
            {header.cluster.value(), header.founding.value(),
             header.planned.value(), header.reverts},
            &entries_);

@@ -3,6 +3,7 @@
 #define RAREGISTRY_REGISTRY_UNDO_UNDO_PLAN_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -16,6 +17,8 @@
 namespace raregistry::registry {
 
 inline constexpr std::string_view kPlanMagic = "RARPLAN1";  // FORMAT
+// The writer of a plan ends a block once it has this size.
+inline constexpr size_t kPlanBlockBytes = 1 << 20;
 
 struct PlanHeader {
   raft::ClusterId cluster;
@@ -23,6 +26,8 @@ struct PlanHeader {
   std::string registry;
   Revision planned;      // the cluster's revision when the plan was made
   uint64_t reverts = 0;  // in an undo file, the `id` of its plan
+  // In a plan for doubtful records, the `id` of the file that it finishes.
+  uint64_t continues = 0;
 };
 
 // The change of one record.
@@ -31,7 +36,8 @@ struct PlanStep {
   Revision modified;            // of the record to replace; 0: no record
   uint32_t replaced_bytes = 0;  // the size of that record
   // These are set in an undo file while the outcome of a save is unknown.
-  // `modified` then belongs to `value`.
+  // `modified` then belongs to `value`. A plan for doubtful records sets only
+  // the token, which identifies the save in doubt.
   Revision token = {};
   uint64_t saved_digest = 0;
 
@@ -52,6 +58,18 @@ uint64_t PlanDigest(std::string_view bytes);
 
 // Accepts a torn tail only in an undo file. The values share `file`'s memory.
 absl::StatusOr<UndoPlan> DecodePlan(const raft::Bytes& file);
+
+// Returns `size` bytes of a file, or fewer at its end. The file must not grow.
+using PlanSource =
+    std::function<absl::StatusOr<raft::Bytes>(uint64_t offset, size_t size)>;
+using PlanVisitor = std::function<void(
+    const PlanHeader& header, const std::string& key, const PlanStep& step)>;
+
+// Visits the steps that DecodePlan would return, but keeps only one block and
+// the uncertain steps in memory. The result has no steps and no `id`. Steps
+// that precede an error are visited.
+absl::StatusOr<UndoPlan> VisitPlan(const PlanSource& read,
+                                   const PlanVisitor& visit);
 
 // A plan consists of Header, any number of Steps, and End.
 class PlanWriter {

@@ -1,9 +1,11 @@
 // Runs RecordUndo against a real state machine.
+#include <algorithm>
 #include <fstream>
 #include <functional>
 #include <iterator>
 #include <map>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -105,7 +107,32 @@ class UndoTest : public testing::Test {
     for (const auto& [key, one] : undo.outcomes()) outcomes.push_back(one);
     EXPECT_EQ(outcomes, expected);
   }
+  // Leaves a and b in doubt, and returns the plan for them.
+  std::string MakeDoubts() {
+    Apply(plan_, &undo_, IsSave);
+    Do(tool_, EndSession{});
+    Put("a", "later");
+    return Apply(plan_, &undo_).DoubtfulPlan();
+  }
+  // Checks that VisitPlan agrees with DecodePlan, and returns the values.
+  static Records Visited(const std::string& file) {
+    const UndoPlan whole = DecodePlan(Bytes(file)).value();
+    Records values;
+    const auto plan = VisitPlan(
+        [&](uint64_t offset, size_t size) {
+          return Bytes(file.substr(std::min(offset, file.size()), size));
+        },
+        [&](const PlanHeader&, const std::string& key, const PlanStep& step) {
+          EXPECT_TRUE(values.emplace(key, step.value.view()).second) << key;
+          EXPECT_EQ(step.value, whole.steps.at(key).value);
+          EXPECT_EQ(step.token, whole.steps.at(key).token);
+        });
+    EXPECT_EQ(plan.value().intact_bytes, whole.intact_bytes);
+    EXPECT_EQ(values.size(), whole.steps.size());
+    return values;
+  }
   Records Reverted() {
+    Visited(undo_);
     std::string redo;
     Apply(undo_, &redo);
     return Now();
@@ -187,6 +214,104 @@ TEST_F(UndoTest, ReportsDoubtsOnceTheKilledRunHasLostItsNames) {
   EXPECT_EQ(Now(), (Records{{"a", "later"}}));
 }
 
+TEST_F(UndoTest, ThePlanForDoubtsNeedsOverwriteAndSharesTheUndoFile) {
+  const std::string rest = MakeDoubts();
+  EXPECT_EQ(Visited(rest), good_);
+  EXPECT_EQ(Apply(rest, &undo_).DoubtfulPlan(), rest);
+  EXPECT_EQ(Now(), (Records{{"a", "later"}}));
+  options_.overwrite = true;
+  EXPECT_EQ(Apply(rest, &undo_).DoubtfulPlan(), "");
+  EXPECT_EQ(Now(), good_);
+  Expect({kEarlier, kEarlier, kEarlier});
+  options_.overwrite = false;
+  EXPECT_EQ(Reverted(), (Records{{"a", "later"}, {"c", "new"}}));
+}
+
+TEST_F(UndoTest, ThePlanForDoubtsNeedsItsOwnUndoFile) {
+  const std::string rest = MakeDoubts();
+  EXPECT_FALSE(Start(rest, "").ok());
+  std::string other;
+  Apply(Plan(good_), &other);
+  EXPECT_FALSE(Start(rest, other).ok());
+}
+
+TEST_F(UndoTest, ThePlanForDoubtsSurvivesAKillAtEveryStep) {
+  const std::string rest = MakeDoubts();
+  options_ = {.overwrite = true, .batch_keys = 1};
+  const auto start = std::pair(state_, undo_);
+  for (int steps = 0, left = -1; left < 0; ++steps) {
+    SCOPED_TRACE(steps);
+    std::tie(state_, undo_) = start;
+    left = steps;
+    Apply(rest, &undo_, [&](const CallBody*) { return left-- == 0; });
+    Do(tool_, EndSession{});
+    Visited(undo_);
+    const bool restored = Now()["a"] == "good";
+    if (restored) Put("a", "after the repair");
+    const std::string next = Apply(rest, &undo_).DoubtfulPlan();
+    EXPECT_EQ(Now()["a"], restored ? "after the repair" : "good");
+    if (!next.empty()) Apply(next, &undo_);
+    EXPECT_EQ(Now()["b"], "lost");
+    const bool again = !next.empty() && Visited(next).contains("a");
+    EXPECT_EQ(Reverted(), (Records{{"a", again ? "after the repair" : "later"},
+                                   {"c", "new"}}));
+  }
+}
+
+TEST_F(UndoTest, TheNextPlanForDoubtsKeepsSkippedKeys) {
+  const std::string rest = MakeDoubts();
+  Do(app_, Register{"t", "b", "lock"});
+  const RecordUndo undo = Apply(rest, &undo_);
+  EXPECT_EQ(undo.outcomes().at("b"), kHeld);
+  EXPECT_EQ(undo.DoubtfulPlan(), rest);
+}
+
+TEST_F(UndoTest, ARevertAlsoGetsAPlanForItsDoubts) {
+  Apply(plan_, &undo_);
+  std::string redo;
+  Apply(undo_, &redo, IsSave);
+  Do(tool_, EndSession{});
+  const std::string rest = Apply(undo_, &redo).DoubtfulPlan();
+  EXPECT_EQ(Visited(rest), (Records{{"c", "new"}}));
+  options_.overwrite = true;
+  Apply(rest, &redo);
+  EXPECT_EQ(Now(), bad_);
+}
+
+TEST_F(UndoTest, TellsWhetherARunHadNothingToDo) {
+  EXPECT_FALSE(Apply(plan_, &undo_).HadNothingToDo());
+  std::string other;
+  EXPECT_TRUE(Apply(plan_, &other).HadNothingToDo());
+  Put("a", "wrong again");
+  EXPECT_TRUE(Apply(plan_, &undo_).HadNothingToDo());
+  other.clear();
+  EXPECT_FALSE(Apply(plan_, &other).HadNothingToDo());
+}
+
+TEST_F(UndoTest, VisitsEachBatchBeforeItReadsFurther) {
+  Records wanted;
+  for (int i = 0; i < 100; ++i) wanted[std::to_string(i)] = "value";
+  options_.batch_keys = 2;
+  Apply(Plan(wanted), &undo_);
+  size_t visits = 0;
+  const auto plan = VisitPlan(
+      [&](uint64_t offset, size_t size) -> absl::StatusOr<Bytes> {
+        if (offset > undo_.size() / 2) return absl::UnknownError("disk");
+        return Bytes(undo_.substr(offset, size));
+      },
+      [&](const auto&...) { ++visits; });
+  EXPECT_EQ(plan.status().message(), "disk");
+  EXPECT_GE(visits, 45U);
+}
+
+TEST_F(UndoTest, FindsAnIntactBlockFarBehindACorruptBlock) {
+  Put("a", std::string(kValueBytesMax, 'x'));
+  Put("c", std::string(kValueBytesMax, 'x'));
+  Apply(Plan({{"a", "good"}, {"c", ""}}), &undo_);
+  undo_[undo_.find("xxxx")] ^= 1;
+  EXPECT_FALSE(DecodePlan(Bytes(undo_)).ok());
+}
+
 TEST_F(UndoTest, ARunThatIsOvertakenRevertsNothing) {
   std::string other;
   const RecordUndo undo = Apply(plan_, &undo_, [&](const CallBody* call) {
@@ -236,9 +361,13 @@ TEST_F(UndoTest, TheFormatMatchesItsSamples) {
     std::ifstream in("registry/undo/testdata/plan_corpus/" + name);
     return std::string(std::istreambuf_iterator<char>(in), {});
   };
+  const auto start = std::pair(state_, sequence_);
   Apply(plan_, &undo_);
   EXPECT_EQ(plan_, sample("v1.plan"));
   EXPECT_EQ(undo_, sample("v1.plan.undo"));
+  std::tie(state_, sequence_) = start;
+  undo_.clear();
+  EXPECT_EQ(MakeDoubts(), sample("v1.plan.doubtful"));
 }
 
 }  // namespace

@@ -1,10 +1,15 @@
-"""Tests `past plan` and `past apply`. Arguments: registryd and registryctl."""
+"""Tests `past plan`, `past show` and `past apply`.
+
+Arguments: registryd, registryctl and libinterrupt_at_step.so.
+"""
 
 import fcntl
 import json
 import os
 import pathlib
 import resource
+import signal
+import sys
 import tempfile
 from typing import Any
 
@@ -94,7 +99,93 @@ class PlansTest(HttpCase):
         self.ctl("past", "apply", "fix.undo", "--incomplete")
         self.assertEqual(self.records(), self.bad)
 
-    def test_the_remedy_for_doubtful_records(self) -> None:
+    def shown(self, name: str) -> tuple[dict[str, Any], Any]:
+        """Returns the changes by their keys, and the summary."""
+        words = "past", "show", name, "--output=json"
+        *changes, summary = map(json.loads, self.ctl(*words).stdout.splitlines())
+        return {change.pop("key"): change for change in changes}, summary
+
+    def test_show(self) -> None:
+        self.ctl(*self.plan, "--all", "fix")
+        lines = self.ctl("past", "show", "fix").stdout.splitlines()
+        wanted = ['replace   a  "good"', 'recreate  b  "lost"', "delete    c  -"]
+        self.assertEqual(lines[:-1], wanted)
+        self.assertIn("1 to replace, 1 to recreate, 1 to delete", lines[-1])
+        self.store({"c": "\x1b[2J"})
+        self.ctl("past", "apply", "fix", "--overwrite")
+        with open(self.files / "fix.undo", "rb") as undo:
+            fcntl.flock(undo, fcntl.LOCK_EX)
+            changes, summary = self.shown("fix.undo")
+        self.assertEqual(changes["a"]["record"], self.bad["a"])
+        self.assertEqual(changes["b"], {"action": "delete", "uncertain": False})
+        self.assertEqual((summary["kind"], summary["complete"]), ("undo", True))
+        text = self.ctl("past", "show", "fix.undo").stdout
+        self.assertIn(self.bad["a"], text)
+        self.assertIn(r'recreate  c  "\x1b[2J"', text)
+        (self.files / "cut").write_bytes((self.files / "fix").read_bytes()[:-1])
+        causes = {"cut": "truncated", "old": "neither", ".": "regular", "x": "No such"}
+        for name, cause in causes.items():
+            self.assertIn(cause, self.ctl("past", "show", name, code=2).stderr)
+
+    def test_a_run_with_nothing_to_do(self) -> None:
+        self.ctl(*self.plan, "--all", "fix")
+        self.assertFalse(self.fields("past", "apply", "fix")["nothing_to_do"])
+        self.store({"a": "wrong again"})
+        said = self.ctl("past", "apply", "fix", "--overwrite").stderr
+        self.assertRegex(said, "^nothing to do: .* make a new plan\n$")
+        self.assertTrue(self.fields("past", "apply", "fix")["nothing_to_do"])
+
+    def kill_apply(self, sync: int, *words: str) -> None:
+        """Kills a run at a sync of its undo file, and awaits the end of its lease."""
+        env = os.environ | {
+            "LD_PRELOAD": os.path.abspath(sys.argv[3]),
+            "INTERRUPT_ONLY": "fdatasync",
+            "INTERRUPT_STEP": str(sync),
+            "INTERRUPT_SIGNAL": str(signal.SIGKILL.value),
+        }
+        self.ctl("past", "apply", *words, env=env, code=-signal.SIGKILL)
+        self.ok("GET", f"names/{self.registry}/b?gone&wait=50s")
+
+    def test_two_killed_runs_are_finished_and_reverted(self) -> None:
+        self.ctl(*self.plan, "--all", "fix")
+        self.kill_apply(2, "fix")
+        changes, summary = self.shown("fix.undo")
+        self.assertTrue(changes["b"]["uncertain"])
+        self.assertFalse(summary["complete"])
+        self.store({"a": "later"})
+        done = self.fields("past", "apply", "fix", "--overwrite", code=1)
+        rest = done["doubtful_plan"]
+        self.assertEqual((self.files / rest).stat().st_mode & 0o777, 0o600)
+        changes, summary = self.shown(rest)
+        self.assertEqual((list(changes), summary["kind"]), (["a", "b"], "doubtful"))
+        advice = "past apply fix.doubtful --overwrite"
+        self.assertIn(advice, self.ctl("past", "apply", rest, code=1).stderr)
+        self.assertEqual(self.records(), {"a": "later", "same": "same"})
+        self.kill_apply(1, rest, "--overwrite")
+        self.assertIn(advice, self.ctl(*advice.split(), code=1).stderr)
+        self.assertEqual(list(self.shown(rest)[0]), ["b"])
+        self.assertIn("apply fix.undo`", self.ctl(*advice.split()).stderr)
+        self.assertEqual(self.records(), self.good)
+        self.ctl("past", "apply", "fix.undo")
+        self.assertEqual(self.records(), self.bad | {"a": "later"})
+        self.assertIn("reverted", self.ctl(*advice.split(), code=2).stderr)
+
+    def test_the_files_of_doubtful_records(self) -> None:
+        self.apply_without_end()
+        self.ctl("records", "delete", self.registry, "b")
+        rest = self.files / "fix.doubtful"
+        rest.write_text("notes")
+        self.assertIn("move it away", self.ctl("past", "apply", "fix", code=1).stderr)
+        self.assertEqual(rest.read_text(), "notes")
+        rest.unlink()
+        self.ctl("past", "apply", "fix", code=1)
+        for name, cause in ("rest", "name it"), ("moved.doubtful", "missing"):
+            rest = rest.rename(self.files / name)
+            refusal = self.ctl("past", "apply", name, "--overwrite", code=2)
+            self.assertIn(cause, refusal.stderr)
+        self.assertNotIn("b", self.records())
+
+    def test_a_separate_plan_for_doubtful_records(self) -> None:
         self.apply_without_end()
         self.ctl("records", "delete", self.registry, "b")
         self.assertIn("still absent", self.ctl("past", "apply", "fix", code=1).stderr)

@@ -21,6 +21,7 @@
 #include "tools/ctl/past/live_cluster.h"
 #include "tools/ctl/past/past_commands.h"
 #include "tools/ctl/progress.h"
+#include "tools/ctl/target_file.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -31,6 +32,7 @@ using registry::UndoOutcome;
 // After a kill, the names are free again before a waiting call times out.
 constexpr raft::Duration kApplyLease = raft::Millis(3000);
 constexpr size_t kSkippedKeysShown = 10;
+constexpr std::string_view kDoubtfulSuffix = ".doubtful";
 
 struct SkipReason {
   UndoOutcome outcome;
@@ -45,9 +47,7 @@ constexpr std::array<SkipReason, 3> kSkipReasons = {{
      "are free"},
     {UndoOutcome::kDoubtful, "doubtful",
      "being saved when a run was interrupted, and are still absent or have "
-     "another value; to restore them, list them in a file, repeat `past plan` "
-     "with --keys=FILE, the same revision and a new PLAN, and apply that; "
-     "reverting then needs both undo files, the newer first"},
+     "another value"},
 }};
 
 std::atomic<bool> apply_interrupted = false;
@@ -55,6 +55,8 @@ std::atomic<bool> apply_interrupted = false;
 // A plan or an undo file, which stays locked against other runs.
 class LockedPlanFile {
  public:
+  enum class Use { kPeek, kRead, kWrite };  // kPeek takes no lock.
+
   explicit LockedPlanFile(const std::string& path) : path_(CallerPath(path)) {}
   LockedPlanFile(const LockedPlanFile&) = delete;
   LockedPlanFile& operator=(const LockedPlanFile&) = delete;
@@ -63,11 +65,13 @@ class LockedPlanFile {
     if (file_ >= 0) close(file_);
   }
 
-  absl::StatusOr<raft::Bytes> Open(bool writes) {
+  absl::StatusOr<raft::Bytes> Open(Use use) {
+    const bool writes = use == Use::kWrite;
     const int mode = writes ? O_RDWR | O_CREAT | O_APPEND : O_RDONLY;
     file_ = open(path_.c_str(), mode | O_CLOEXEC | O_NONBLOCK, 0600);
     if (file_ < 0) return LastError();
-    const bool busy = flock(file_, (writes ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0;
+    const bool busy = use != Use::kPeek &&
+                      flock(file_, (writes ? LOCK_EX : LOCK_SH) | LOCK_NB) != 0;
     struct stat info = {};
     if ((busy && errno != EWOULDBLOCK) || fstat(file_, &info) != 0) {
       return LastError();
@@ -124,6 +128,35 @@ class LockedPlanFile {
   bool owned_ = false;
 };
 
+absl::StatusOr<registry::UndoPlan> PeekAtPlan(const std::string& path) {
+  const auto bytes = LockedPlanFile(path).Open(LockedPlanFile::Use::kPeek);
+  return bytes.ok() ? registry::DecodePlan(*bytes) : bytes.status();
+}
+
+// Replaces only an earlier plan for doubtful records, because the user may have
+// given that name to a list of keys or to another plan.
+absl::Status WriteDoubtfulPlan(const std::string& path,
+                               std::string_view bytes) {
+  std::error_code error;
+  if (std::filesystem::exists(CallerPath(path), error)) {
+    const auto old = PeekAtPlan(path);
+    if (!old.ok() || old->header.continues == 0) {
+      return absl::AlreadyExistsError(
+          path + " exists and is not such a plan, so move it away");
+    }
+  }
+  TargetFile file(CallerPath(path));
+  const absl::Status written = file.Write(bytes);
+  return written.ok() ? file.Finish() : written;
+}
+
+// What the report of a run needs besides the outcomes.
+struct AppliedPlan {
+  std::string type;
+  size_t total = 0;
+  std::string stem;  // PLAN in the names PLAN.undo and PLAN.doubtful
+};
+
 // Returns the error of the undo file, if any.
 absl::Status RunUndoRounds(RecordUndo* undo, const LockedPlanFile& file,
                            LiveCluster* cluster, size_t total) {
@@ -160,9 +193,10 @@ absl::Status RunUndoRounds(RecordUndo* undo, const LockedPlanFile& file,
   return absl::OkStatus();
 }
 
-// Returns the number of skipped keys.
+// Returns the number of skipped keys. `doubtful_plan` may be empty.
 size_t PrintApplied(const Invocation& ctl, const RecordUndo& undo,
-                    const std::string& type, size_t remaining) {
+                    const AppliedPlan& plan, const std::string& doubtful_plan) {
+  const size_t remaining = plan.total - undo.outcomes().size();
   std::map<UndoOutcome, std::vector<std::string_view>> keys;
   for (const auto& [key, outcome] : undo.outcomes()) {
     keys[outcome].push_back(key);
@@ -173,10 +207,12 @@ size_t PrintApplied(const Invocation& ctl, const RecordUndo& undo,
   const size_t skipped =
       undo.outcomes().size() - restored - unchanged - earlier;
   JsonWriter json;
-  json.BeginObject().Key("registry").Text(type);
-  json.Key("undo_file").Text(ctl.word(0) + ".undo");
+  json.BeginObject().Key("registry").Text(plan.type);
+  json.Key("undo_file").Text(plan.stem + ".undo");
+  if (!doubtful_plan.empty()) json.Key("doubtful_plan").Text(doubtful_plan);
   json.Key("restored").Unsigned(restored).Key("unchanged").Unsigned(unchanged);
   json.Key("earlier").Unsigned(earlier).Key("remaining").Unsigned(remaining);
+  json.Key("nothing_to_do").Bool(undo.HadNothingToDo());
   json.Key("skipped").BeginArray();
   for (const SkipReason& reason : kSkipReasons) {
     std::string shown;
@@ -215,39 +251,104 @@ int ReportUndoFailure(Invocation* ctl, const registry::Failure& failure,
 
 // Whether the undo file of the plan at `path` has been applied, even in part.
 bool WasReverted(const std::string& path, const registry::PlanHeader& header) {
-  LockedPlanFile file(path + ".undo.undo");
-  const absl::StatusOr<raft::Bytes> bytes = file.Open(/*writes=*/false);
-  const auto redo = bytes.ok() ? registry::DecodePlan(*bytes) : bytes.status();
+  const auto redo = PeekAtPlan(path + ".undo.undo");
   return redo.ok() && redo->header.planned == header.planned &&
          !redo->steps.empty();
 }
 
 // Returns the exit code. `written` is the result of RunUndoRounds.
 int ReportApplied(Invocation* ctl, const RecordUndo& undo,
-                  const std::string& type, size_t total,
-                  const absl::Status& written) {
-  const std::string name = Shown(ctl->word(0));
+                  const AppliedPlan& plan, const absl::Status& written) {
+  const std::string name = Shown(plan.stem);
+  const size_t total = plan.total;
   const size_t remaining = total - undo.outcomes().size();
-  const size_t skipped = PrintApplied(*ctl, undo, type, remaining);
+  std::string doubtful;
+  absl::Status planned;
+  if (const std::string bytes = undo.DoubtfulPlan(); !bytes.empty()) {
+    const std::string path = plan.stem + std::string(kDoubtfulSuffix);
+    planned = WriteDoubtfulPlan(path, bytes);
+    if (planned.ok()) doubtful = path;
+  }
+  const size_t skipped = PrintApplied(*ctl, undo, plan, doubtful);
   std::fflush(stdout);
   int code = written.ok() && skipped + remaining == 0 ? kDone : kRefused;
+  if (!planned.ok()) {
+    ctl->Refuse(absl::StrCat("cannot write the plan for the doubtful records: ",
+                             planned.message(), "; then repeat the command"));
+  } else if (!doubtful.empty() && !ctl->json()) {
+    std::fprintf(stderr,
+                 "wrote a plan for the doubtful records; to check it, and to "
+                 "restore them at the cost of any later writes, run\n"
+                 "  registryctl past show %s\n"
+                 "  registryctl past apply %s --overwrite\n",
+                 Shown(doubtful).c_str(), Shown(doubtful).c_str());
+  }
   if (!written.ok()) {
     ctl->Refuse(
         absl::StrCat("cannot use ", name, ".undo: ", written.message()));
   }
   if (const auto& failure = undo.failure()) {
-    code = ReportUndoFailure(ctl, *failure, type);
+    code = ReportUndoFailure(ctl, *failure, plan.type);
   }
   if (remaining > 0) {
     std::fprintf(stderr,
                  "stopped with %zu of %zu records left; the same command "
                  "continues from there\n",
                  remaining, total);
+  } else if (undo.HadNothingToDo()) {
+    std::fputs(
+        "nothing to do: this run changed no record, and did not check the "
+        "records that were finished earlier; if records go wrong later, make a "
+        "new plan\n",
+        stderr);
   } else if (total > skipped && !ctl->json()) {
     std::fprintf(stderr, "to revert, run `registryctl past apply %s.undo`\n",
                  name.c_str());
   }
   return code;
+}
+
+// Continues the undo file of `plan`. Returns the exit code.
+int ApplyPlan(Invocation* ctl, registry::UndoPlan plan, const std::string& stem,
+              const registry::UndoOptions& options) {
+  const registry::PlanHeader header = plan.header;
+  const AppliedPlan applied = {header.registry, plan.steps.size(), stem};
+  const std::string name = Shown(stem);
+  const auto refuse = [&](const absl::Status& status, const char* advice = "") {
+    return ctl->Refuse(
+        absl::StrCat("cannot use ", name, ".undo: ", status.message(), advice));
+  };
+  LockedPlanFile undo_file(stem + ".undo");
+  const auto bytes = undo_file.Open(LockedPlanFile::Use::kWrite);
+  if (!bytes.ok()) return refuse(bytes.status());
+  auto undo = RecordUndo::Start(std::move(plan), *bytes, options);
+  if (!undo.ok()) {
+    return refuse(undo.status(),
+                  header.continues == 0
+                      ? "; move it away first"
+                      : "; a plan for doubtful records needs the undo file of "
+                        "the run that wrote it");
+  }
+  if (undo->intact_bytes() > 0 && WasReverted(stem, header)) {
+    return ctl->Refuse(name +
+                       " was applied and then reverted; make a new plan, or "
+                       "run `registryctl past apply " +
+                       name + ".undo.undo`");
+  }
+  absl::Status written =
+      undo_file.Truncate(static_cast<off_t>(undo->intact_bytes()));
+  if (!written.ok()) return refuse(written);
+
+  LiveCluster cluster(ctl->WriteOptions(kApplyLease));
+  registry::PlanHeader live;
+  if (auto code = cluster.Identify(*ctl, &live)) return *code;
+  if (live.cluster != header.cluster || live.founding != header.founding) {
+    return ctl->Refuse(Shown(ctl->word(0)) +
+                       " was made for another cluster; check --endpoints, or "
+                       "make a new plan after `recover` or `restore`");
+  }
+  written = RunUndoRounds(&*undo, undo_file, &cluster, applied.total);
+  return ReportApplied(ctl, *undo, applied, written);
 }
 
 int RunPastApply(Invocation* ctl) {
@@ -260,48 +361,29 @@ int RunPastApply(Invocation* ctl) {
                       "has no end marker");
   if (auto code = ctl->Parse(1, 1)) return *code;
   const std::string name = Shown(ctl->word(0));
-  const auto refuse = [&](const char* suffix, const absl::Status& status,
-                          const char* advice = "") {
-    return ctl->Refuse(absl::StrCat("cannot use ", name, suffix, ": ",
-                                    status.message(), advice));
-  };
   LockedPlanFile plan_file(ctl->word(0));
-  absl::StatusOr<raft::Bytes> bytes = plan_file.Open(/*writes=*/false);
+  const auto bytes = plan_file.Open(LockedPlanFile::Use::kRead);
   auto plan = bytes.ok() ? registry::DecodePlan(*bytes) : bytes.status();
-  if (!plan.ok()) return refuse("", plan.status());
+  if (!plan.ok()) {
+    return ctl->Refuse(
+        absl::StrCat("cannot use ", name, ": ", plan.status().message()));
+  }
   if (!incomplete && (!plan->complete || plan->intact_bytes < bytes->size())) {
     return ctl->Refuse(
         name +
         " lacks its end; if it is a truncated copy, fetch it again; if its "
         "`past apply` was killed or ran out of space, pass --incomplete");
   }
-  const registry::PlanHeader header = plan->header;
-  const size_t total = plan->steps.size();
-  LockedPlanFile undo_file(ctl->word(0) + ".undo");
-  bytes = undo_file.Open(/*writes=*/true);
-  if (!bytes.ok()) return refuse(".undo", bytes.status());
-  auto undo = RecordUndo::Start(*std::move(plan), *bytes, options);
-  if (!undo.ok()) return refuse(".undo", undo.status(), "; move it away first");
-  if (undo->intact_bytes() > 0 && WasReverted(ctl->word(0), header)) {
-    return ctl->Refuse(name +
-                       " was applied and then reverted; make a new plan, or "
-                       "run `registryctl past apply " +
-                       name + ".undo.undo`");
+  std::string stem = ctl->word(0);
+  if (plan->header.continues != 0) {
+    if (!stem.ends_with(kDoubtfulSuffix)) {
+      return ctl->Refuse(name +
+                         " is a plan for doubtful records; name it "
+                         "PLAN.doubtful, and keep it next to PLAN.undo");
+    }
+    stem.resize(stem.size() - kDoubtfulSuffix.size());
   }
-  absl::Status written =
-      undo_file.Truncate(static_cast<off_t>(undo->intact_bytes()));
-  if (!written.ok()) return refuse(".undo", written);
-
-  LiveCluster cluster(ctl->WriteOptions(kApplyLease));
-  registry::PlanHeader live;
-  if (auto code = cluster.Identify(*ctl, &live)) return *code;
-  if (live.cluster != header.cluster || live.founding != header.founding) {
-    return ctl->Refuse(name +
-                       " was made for another cluster; check --endpoints, or "
-                       "make a new plan after `recover` or `restore`");
-  }
-  written = RunUndoRounds(&*undo, undo_file, &cluster, total);
-  return ReportApplied(ctl, *undo, header.registry, total, written);
+  return ApplyPlan(ctl, *std::move(plan), stem, options);
 }
 
 }  // namespace
@@ -317,9 +399,11 @@ changes atomically, but the plan as a whole does not. After an interruption, run
 again. The exit code is 1 if a record was skipped. The command needs the `admin` permission.
 
 After a kill, the next run cannot always tell whether a record was already restored and then changed
-again. It skips up to 256 such records as `doubtful`, so they may still be wrong or missing. To fix
-them, list them in a file (--output=json names all), repeat `past plan` with --keys=FILE, the same
-revision and a new PLAN, and apply that. Reverting then needs both undo files, the newer first.)",
+again. It skips such records as `doubtful`, and writes the plan PLAN.doubtful for them. Check that
+plan with `past show`, and apply it with --overwrite, which discards any later writes to these
+records. PLAN.undo then reverts both plans.
+
+A finished record is never checked again. If it goes wrong later, make a new plan.)",
     .run = RunPastApply};
 
 }  // namespace raregistry::tools::registryctl

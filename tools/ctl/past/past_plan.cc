@@ -30,7 +30,6 @@ using registry::ListRecords;
 
 constexpr size_t kPreviewRows = 20;
 constexpr size_t kPreviewValueBytes = 32;
-constexpr size_t kPlanBlockBytes = 1 << 20;
 
 struct PlanScope {
   KeyRange range;
@@ -223,7 +222,7 @@ class Planner {
     }
     writer_.Step(key, {raft::Bytes(then), live.modified,
                        static_cast<uint32_t>(now.size())});
-    if (writer_.buffered() >= kPlanBlockBytes) {
+    if (writer_.buffered() >= registry::kPlanBlockBytes) {
       written_.Update(file_.Write(writer_.Take()));
     }
   }
@@ -291,6 +290,10 @@ class Planner {
       }
     }
     std::fputs(text.c_str(), stdout);
+    if (rows_.size() > 1) {
+      source_.Say("to see every change in full, run `registryctl past show " +
+                  path + "`");
+    }
   }
 
   const Invocation& ctl_;
