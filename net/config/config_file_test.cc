@@ -154,6 +154,14 @@ TEST_F(ConfigFileTest, ADirectoryFormattedWithTheQuotesStillWorks) {
   EXPECT_EQ(config.cluster_token, "\"blue\"  # ours");
 }
 
+TEST_F(ConfigFileTest, PastMibIsALimitOnlyIfItWasGiven) {
+  EXPECT_EQ(Read(EffectiveConfig({})).past_mib, std::nullopt);
+  for (const int mib : {0, 256}) {
+    const auto config = Read("past_mib = " + std::to_string(mib) + "\n");
+    EXPECT_EQ(Read(EffectiveConfig(config)).past_mib, mib);
+  }
+}
+
 TEST_F(ConfigFileTest, WhatIsPrintedReadsTheSame) {
   for (const std::string value :
        {"plain", "\"blue\"", "'blue' # ours", " spaces ", "#1", "a#1", "'x"}) {

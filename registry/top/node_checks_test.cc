@@ -56,6 +56,21 @@ TEST_F(NodeChecksTest, ARollingRestartIsOnlyANotice) {
   EXPECT_TRUE(Warnings().starts_with("stalled: n3: the leader cannot reach"));
 }
 
+TEST_F(NodeChecksTest, ALossOfThePastIsOneNoticeForEachCause) {
+  for (const size_t node : {0, 1, 2}) {
+    Upkeep(node).mutable_past_cut()->set_wanted_micros(86'400'000'000);
+  }
+  Upkeep(0).mutable_past_cut()->set_reach_micros(600'000'000);
+  Upkeep(1).mutable_past_cut()->set_for_free_space(true);
+  Upkeep(2).mutable_past_cut()->set_reach_micros(300'000'000);
+  Expect("");
+  EXPECT_EQ(Notices(),
+            "past_cut: n2 deleted past states to free disk space; the rest "
+            "covers less than a minute instead of 24h."
+            "past_cut: n1, n3 deleted past states to limit the size of the "
+            "archive; the rest covers at most 10m instead of 24h.");
+}
+
 TEST_F(NodeChecksTest, AMemberThatStaysAwayIsUnreachable) {
   const std::string unreachable =
       "unreachable: n3 does not respond at somewhere:1.";

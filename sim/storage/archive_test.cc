@@ -41,6 +41,7 @@ class ArchiveTest : public ::testing::Test {
       wall_ms_ += 1000;
       archive_->Observe({now_, wall_ms_, {last_, Term(1)}, caught_up});
       while (archive_->Step().value_or(false)) continue;
+      warnings_ += archive_->TakeNewCut();
     }
   }
   void Snapshot() {
@@ -57,6 +58,7 @@ class ArchiveTest : public ::testing::Test {
       Entry& entry = persist.entries.emplace_back();
       entry.index = ++last_;
       entry.term = Term(1);
+      entry.payload = Bytes(std::string(entry_bytes_, 'e'));
       ASSERT_TRUE(node_.storage->Append({persist}).ok());
       ASSERT_FALSE(node_.storage->short_of_room());
     }
@@ -98,6 +100,8 @@ class ArchiveTest : public ::testing::Test {
       .age = Millis(86'400'000), .bytes = 40'000, .step_bytes = 10'000};
   uint64_t free_ = UINT64_MAX;
   size_t state_bytes_ = 100;
+  size_t entry_bytes_ = 0;
+  int warnings_ = 0;
   std::unique_ptr<Archive> archive_;
   OpenResult node_;
   std::map<std::string, std::string> originals_;
@@ -184,6 +188,183 @@ TEST_F(ArchiveTest, NamesTheOtherLimits) {
   Rounds(2);
   EXPECT_EQ(Limit(), CoverageLimit::kDisabled);
   EXPECT_EQ(Count(".old") + Count(".marks"), 0);
+}
+
+// These limits have the proportions of a node's defaults: the fixed part holds
+// the log of two rounds.
+class DefaultArchiveTest : public ArchiveTest {
+ protected:
+  static constexpr size_t kRoundBytes = 96 << 10;
+  static constexpr int kStateRounds = 8;
+
+  DefaultArchiveTest() {
+    entry_bytes_ = 4'000;
+    state_bytes_ = kStateRounds * kRoundBytes;
+    limits_.bytes = 2 * kRoundBytes;
+    limits_.snapshots = 4;
+    limits_.step_bytes = kRoundBytes;
+  }
+  // Returns the fewest rounds that the archive covers under a steady load.
+  int64_t LeastRoundsKept() {
+    Start();
+    Rounds(2 * kStateRounds);
+    int64_t least = INT64_MAX;
+    for (int i = 0; i < 2 * kStateRounds; ++i) {
+      Rounds(1);
+      least = std::min(least, archive_->coverage().value() / 1'000'000);
+      EXPECT_LE(archive_->bytes(), archive_->bytes_max());
+    }
+    EXPECT_EQ(Limit(), CoverageLimit::kBytes);
+    EXPECT_LT(archive_->bytes_max(),
+              limits_.bytes + limits_.snapshots * (state_bytes_ + 1'000));
+    return least;
+  }
+  void Grow(int rounds) {
+    for (int i = 0; i < rounds; ++i) {
+      // The log also has what the state does not keep.
+      state_bytes_ += kRoundEntries * 4'096;
+      Rounds(1);
+    }
+  }
+};
+
+TEST_F(DefaultArchiveTest, SurvivesARewriteThatBeginsAtAnyTime) {
+  EXPECT_GE(LeastRoundsKept(), kStateRounds);
+}
+
+TEST_F(DefaultArchiveTest, NeedsItsFourthSnapshotForThat) {
+  limits_.snapshots = 3;
+  EXPECT_LT(LeastRoundsKept(), kStateRounds);
+}
+
+TEST_F(DefaultArchiveTest, SurvivesJobsThatGrowAndDeleteTheState) {
+  state_bytes_ = 2 * kRoundBytes;
+  Start();
+  Grow(20);
+  const uint64_t grown = archive_->bytes_max();
+  state_bytes_ = 100;
+  Rounds(3);
+  Start();
+  Tick();
+  EXPECT_EQ(Limit(), CoverageLimit::kNone);
+  EXPECT_LE(archive_->bytes_max(), grown);
+  // The limit follows the state down once its large snapshots have expired.
+  Rounds(60);
+  EXPECT_LT(archive_->bytes_max(), limits_.bytes + 4'000);
+  EXPECT_LE(archive_->bytes(), archive_->bytes_max());
+}
+
+TEST_F(DefaultArchiveTest, StillYieldsToTheFreeSpace) {
+  Start();
+  Rounds(3);
+  ASSERT_GT(Count(".old"), 0);
+  free_ = 0;
+  Tick();
+  EXPECT_EQ(Count(".old"), 0);
+  EXPECT_EQ(archive_->cut(), CoverageLimit::kFreeSpace);
+}
+
+TEST_F(ArchiveTest, WarnsOnceOfEachCauseThatCutsThePastShort) {
+  limits_.age = Millis(200'000);
+  Start();
+  Rounds(3);
+  EXPECT_EQ(archive_->cut(), CoverageLimit::kNone);
+  Rounds(60);
+  EXPECT_EQ(archive_->cut(), CoverageLimit::kBytes);
+  EXPECT_EQ(warnings_, 1);
+  for (int i = 0; i < 2; ++i) {
+    free_ = 0;
+    Tick();
+    EXPECT_EQ(archive_->cut(), CoverageLimit::kFreeSpace);
+    free_ = UINT64_MAX;
+    Rounds(30);
+    EXPECT_EQ(archive_->cut(), CoverageLimit::kBytes);
+  }
+  EXPECT_EQ(warnings_, 2);
+  Start();
+  Tick();
+  EXPECT_EQ(archive_->cut(), CoverageLimit::kBytes);
+  EXPECT_EQ(warnings_, 3);
+  Tick(100);
+  EXPECT_EQ(archive_->cut(), CoverageLimit::kNone);
+}
+
+TEST_F(ArchiveTest, DoesNotWarnWhileItKeepsMostOfThePast) {
+  limits_.age = Millis(40'000);
+  limits_.bytes = 80'000;
+  Start();
+  Rounds(60);
+  EXPECT_EQ(Limit(), CoverageLimit::kBytes);
+  EXPECT_EQ(warnings_, 0);
+}
+
+TEST_F(ArchiveTest, WarnsOfEachFullDiskThatTakesALongPast) {
+  limits_.age = Millis(48'000);
+  Start();
+  for (int i = 1; i <= 2; ++i) {
+    Rounds(2, 15);
+    Rounds(1);
+    EXPECT_EQ(archive_->cut(), CoverageLimit::kNone);
+    disk_.set_capacity(disk_.bytes_used());
+    Write();
+    disk_.set_capacity(0);
+    Tick();
+    EXPECT_EQ(archive_->cut(), CoverageLimit::kFreeSpace);
+    EXPECT_EQ(warnings_, i);
+  }
+}
+
+class ArchiveClockTest : public ArchiveTest {
+ protected:
+  ArchiveClockTest() {
+    limits_.age = Millis(2'400'000);
+    limits_.bytes = 2 << 20;
+    limits_.clock_patience = Millis(20'000);
+    Start();
+    Rounds(3, 10);
+  }
+  bool KeepsTheFirstState() {
+    return At(1'000) == "20" && Count("000000000001.wal.old") == 1;
+  }
+};
+
+TEST_F(ArchiveClockTest, BriefStepsDeleteNothing) {
+  // A file of marks spans 100 s, so some of these steps stay within a file.
+  for (const int64_t step_ms : {9'000'000, -9'000'000, 90'000, -90'000}) {
+    for (int i = 0; i < 30; ++i) {
+      wall_ms_ += step_ms;
+      Tick(3);
+      wall_ms_ -= step_ms;
+      Tick(9);
+    }
+    EXPECT_EQ(Count("000000000001.wal.old"), 1) << step_ms;
+    EXPECT_EQ(Count("000000000001.marks"), 1) << step_ms;
+  }
+}
+
+TEST_F(ArchiveClockTest, ARestartDoesNotConfirmAStep) {
+  for (const bool restarts_first : {false, true}) {
+    if (restarts_first) Start();
+    wall_ms_ += 9'000'000;
+    Tick(5);
+    Start();
+    Tick(5);
+    wall_ms_ -= 9'000'000;
+    Tick(30);
+    EXPECT_TRUE(KeepsTheFirstState());
+  }
+}
+
+TEST_F(ArchiveClockTest, ShortLivesAddUpToTrustInALastingStep) {
+  wall_ms_ += 9'000'000;
+  for (int life = 0; life < 6; ++life) {
+    EXPECT_TRUE(life > 4 || KeepsTheFirstState()) << life;
+    Start();
+    Tick(5);
+  }
+  EXPECT_EQ(Count(".old"), 0);
+  EXPECT_EQ(Limit(), CoverageLimit::kAge);
+  EXPECT_EQ(warnings_, 0);
 }
 
 TEST_F(ArchiveTest, KeepsTheSnapshotAfterAGap) {

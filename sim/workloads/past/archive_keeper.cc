@@ -17,6 +17,9 @@ constexpr int64_t kFirstUnixMs = 1'800'000'000'000;
 constexpr int64_t kMsPerHour = 3'600'000;
 constexpr int64_t kAmpleAgeMs = 1'000 * kMsPerHour;
 constexpr uint64_t kAmpleBytes = 1 << 30;
+// With `patient`, one of so many observations has the true time.
+constexpr int64_t kTrueTimeEvery = 4;
+constexpr int64_t kPatientObservations = 2 * kTrueTimeEvery;
 
 raft::storage::ArchiveLimits ArchiveLimitsOf(const WorkloadSpec& spec) {
   return {.age = raft::Millis(spec.Has("expires")
@@ -24,15 +27,27 @@ raft::storage::ArchiveLimits ArchiveLimitsOf(const WorkloadSpec& spec) {
                                   : kAmpleAgeMs),
           .bytes = spec.Has("small") ? uint64_t{1'024} * spec.Get("kib")
                                      : kAmpleBytes,
+          .snapshots = spec.Has("elastic") ? 4U : 0U,
           .free_bytes = 2'000,
           .backlog_bytes = 32 << 10,
-          .step_bytes = 3 << 10};
+          .step_bytes = 3 << 10,
+          .clock_patience = raft::Millis(
+              spec.Has("patient") ? 1'000 * kPatientObservations : 0)};
 }
 
 uint64_t FreeBytesOf(SimDisk* disk) {
   const uint64_t capacity = disk->options().capacity;
   if (capacity == 0) return UINT64_MAX;
   return capacity - std::min(capacity, disk->bytes_used());
+}
+
+uint64_t LargestSnapshot(const SimDisk& disk) {
+  size_t largest = 0;
+  for (const std::string& path : disk.Files()) {
+    if (path.find("/snapshot-") == std::string::npos) continue;
+    largest = std::max(largest, disk.Peek(path).value_or("").size());
+  }
+  return largest;
 }
 
 bool DisasterHasStruck(const WorkloadHost& host) {
@@ -54,6 +69,7 @@ ArchiveKeeper::ArchiveKeeper(WorkloadHost* host, const WorkloadSpec& spec,
       limits_(ArchiveLimitsOf(spec)),
       clock_jumps_(spec.Has("clock_jumps")),
       power_cuts_(spec.Has("power_cuts")),
+      patient_(spec.Has("patient")),
       layer_(std::make_shared<Layer>(host->violations)) {
   host->cluster->SetDiskLayer(
       node, [layer = layer_, limits = limits_](SimDisk* disk) {
@@ -115,6 +131,9 @@ void ArchiveKeeper::Observe() {
   if (node.state().records().record_count() > 0) layer_->archive->Activate();
   const raft::Index applied = node.state().applied();
   if (!node.raft().KnowsTermAt(applied)) return;
+  if (patient_ && observations_.size() % kTrueTimeEvery == 0) {
+    wall_error_ms_ = 0;
+  }
   const int64_t now_ms =
       host_->scheduler->now().value() * kArchiveClockSpeed / 1'000 + slept_ms_;
   raft::storage::Observation seen{
@@ -136,6 +155,7 @@ void ArchiveKeeper::RunSteps(uint64_t steps) {
   for (; steps > 0 && more.value_or(false); --steps) {
     more = layer_->archive->Step();
     counts_.packing_steps += more.value_or(false);
+    counts_.warnings += layer_->archive->TakeNewCut();
   }
   if (host_->cluster->DieIfDiskIsDead(node_)) {
     ++counts_.crashes_in_steps;
@@ -146,6 +166,7 @@ void ArchiveKeeper::RunSteps(uint64_t steps) {
     ++counts_.failed_steps;
   } else if (!more.value_or(false)) {
     CheckLimits();
+    CheckWarnings();
   }
 }
 
@@ -160,20 +181,49 @@ void ArchiveKeeper::CountExpiry() {
 }
 
 void ArchiveKeeper::CheckLimits() {
+  const bool due = observations_.size() >= too_old_after_;
   uint64_t bytes = 0;
   for (const std::string& path : ArchivedFiles(*layer_->disk)) {
     bytes += layer_->disk->Peek(path).value_or("").size();
-    if (std::ranges::binary_search(too_old_, path)) {
+    if (due && std::ranges::binary_search(too_old_, path)) {
       return Fail("archive_is_bounded", path + " has not expired");
     }
   }
-  too_old_.clear();
+  if (due) too_old_.clear();
   const uint64_t free = FreeBytesOf(layer_->disk);
   if (bytes > 0) host_->violations->Judged("archive_is_bounded");
-  if (bytes > limits_.bytes || (bytes > 0 && free < limits_.free_bytes)) {
+  uint64_t most = limits_.bytes;
+  if (bytes > most) most += limits_.snapshots * LargestSnapshot(*layer_->disk);
+  if (bytes > most || (bytes > 0 && free < limits_.free_bytes)) {
     Fail("archive_is_bounded",
-         absl::StrCat("it has ", bytes, " of ", limits_.bytes,
-                      " bytes, and leaves ", free, " free"));
+         absl::StrCat("it has ", bytes, " of ", most, " bytes, and leaves ",
+                      free, " free"));
+  }
+}
+
+// Under an ample age limit, only size and space delete segments, and whatever
+// remains is far too little.
+void ArchiveKeeper::CheckWarnings() {
+  if (rests_ || limits_.age != raft::Millis(kAmpleAgeMs) || !InFirstLife() ||
+      layer_->disk->effects().failures() > 0 ||
+      layer_->vfs.installed() > raft::Index(0)) {
+    return;
+  }
+  const std::vector<std::string> files = ArchivedFiles(*layer_->disk);
+  const bool lost = !oldest_segment_.empty() &&
+                    !std::ranges::binary_search(files, oldest_segment_);
+  const auto oldest = std::ranges::find_if(files, [](const std::string& path) {
+    return path.ends_with(".wal.old");
+  });
+  oldest_segment_ = oldest == files.end() ? "" : *oldest;
+  const uint64_t causes = (limits_.bytes < kAmpleBytes) + was_limited_;
+  const bool shown =
+      layer_->archive->cut() != raft::storage::CoverageLimit::kNone;
+  if (lost && (!shown || counts_.warnings == 0)) {
+    Fail("archive_is_bounded", "it has lost a segment silently");
+  } else if (counts_.warnings > causes) {
+    Fail("archive_is_bounded",
+         absl::StrCat("it warned ", counts_.warnings, " times"));
   }
 }
 
@@ -192,10 +242,16 @@ bool ArchiveKeeper::Undisturbed() const {
 }
 
 raft::EntryId ArchiveKeeper::ChooseOwed(Draws* draws) const {
-  const raft::Duration error = raft::Millis(clock_jumps_ ? 14 * kMsPerHour : 0);
+  raft::Duration error = raft::Millis(clock_jumps_ ? 14 * kMsPerHour : 0);
+  // A step back can make the end of one file of marks look that much older.
+  if (patient_) error = std::min(error, raft::Micros(limits_.age.value() / 24));
   const raft::Index installed = layer_->vfs.installed();
   const auto is_owed = [&](const raft::storage::Observation& one) {
+    // A state that was recorded with too early a time expires by that time.
+    const int64_t true_ms =
+        kFirstUnixMs + (one.now - raft::Time()).value() / 1'000;
     return one.applied.index >= installed &&
+           (!patient_ || one.unix_ms >= true_ms) &&
            observations_.back().now + error < one.now + limits_.age;
   };
   if (installed == raft::Index(0)) {
@@ -228,6 +284,8 @@ void ArchiveKeeper::Rest() {
   RunSteps(1);
   Read(/*overtaken=*/false, &draws);
   too_old_ = ArchivedFiles(*layer_->disk);
+  if (patient_)
+    too_old_after_ = observations_.size() + 2 * kPatientObservations;
   slept_ms_ += 2 * kAmpleAgeMs;
 }
 

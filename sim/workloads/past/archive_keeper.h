@@ -1,11 +1,13 @@
 // ArchiveKeeper runs the product's Archive for one node, in place of the
 // server's thread, and has PastRules read the node's directory now and then.
-//   archive_is_bounded  the archive keeps its limits of size, age and space
+//   archive_is_bounded  the archive keeps its limits of size, age and space,
+//                       and warns once when they cut its past short
 //
 // Fault model. The node's faults also strike in the archive's file operations.
 // The archive's clocks run ten times as fast as the node's. With `clock_jumps`,
 // its wall clock steps both ways, and its machine sleeps for hours. With
-// `power_cuts`, further power cuts are aimed at its steps.
+// `power_cuts`, further power cuts are aimed at its steps. With `patient`, the
+// archive doubts its clock for a while, and the clock is never wrong that long.
 #ifndef RAREGISTRY_SIM_WORKLOADS_PAST_ARCHIVE_KEEPER_H_
 #define RAREGISTRY_SIM_WORKLOADS_PAST_ARCHIVE_KEEPER_H_
 
@@ -31,8 +33,10 @@ struct ArchiveCounts {
   uint64_t expired_by_age = 0;
   uint64_t expired_by_size = 0;
   uint64_t expired_for_space = 0;
+  uint64_t warnings = 0;
   RAREGISTRY_FIELDS(packing_steps, failed_steps, crashes_in_steps, clock_jumps,
-                    expired_by_age, expired_by_size, expired_for_space)
+                    expired_by_age, expired_by_size, expired_for_space,
+                    warnings)
 };
 
 class ArchiveKeeper : public SimulatedClient {
@@ -63,6 +67,7 @@ class ArchiveKeeper : public SimulatedClient {
   void RunSteps(uint64_t steps);
   void CountExpiry();
   void CheckLimits();
+  void CheckWarnings();
   void Read(bool overtaken, Draws* draws);
   // Chooses a revision that an undisturbed node in its first life must offer.
   raft::EntryId ChooseOwed(Draws* draws) const;
@@ -77,10 +82,13 @@ class ArchiveKeeper : public SimulatedClient {
   const raft::storage::ArchiveLimits limits_;
   const bool clock_jumps_;
   const bool power_cuts_;
+  const bool patient_;
   const std::shared_ptr<Layer> layer_;
   std::vector<raft::storage::Observation> observations_;
   std::optional<SimDisk> earlier_;  // the disk when a slow read began
   std::vector<std::string> too_old_;
+  size_t too_old_after_ = 0;    // so many observations
+  std::string oldest_segment_;  // in the archive after the last complete step
   int64_t slept_ms_ = 0;
   int64_t wall_error_ms_ = 0;
   uint64_t ticks_ = 0;

@@ -25,6 +25,7 @@ TEST(PastWorldTest, KeepsReadsAndRestoresUnderFaults) {
                            "archive_expired_by_age",
                            "archive_expired_by_size",
                            "archive_expired_for_space",
+                           "archive_warnings",
                            "archive_allocations_rescued",
                            "past_gaps",
                            "past_reads_without_faults",
@@ -42,6 +43,25 @@ TEST(PastWorldTest, KeepsReadsAndRestoresUnderFaults) {
                            "undo_skipped"}) {
     EXPECT_GT(counts[name], 0U) << name;
   }
+}
+
+TEST(PastWorldTest, FollowsTheStateAndDoubtsTheClockAsANodeDoes) {
+  uint64_t jumps = 0;
+  for (uint64_t seed = 1; seed <= 6; ++seed) {
+    Scenario scenario = DrawWorld("past", {.seed = seed});
+    for (WorkloadSpec& spec : scenario.workloads) {
+      if (spec.name != "past") continue;
+      spec.Set("elastic", 1).Set("patient", 1).Set("clock_jumps", 1);
+    }
+    const SimulationResult result = Simulate(scenario);
+    for (const Violation& violation : result.violations) {
+      ADD_FAILURE() << "seed " << seed << ": " << violation.text;
+    }
+    for (const auto& [name, count] : result.counts) {
+      if (name == "archive_clock_jumps") jumps += count;
+    }
+  }
+  EXPECT_GT(jumps, 0U);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 """The archive of past states yields to a full disk, and survives a downgrade."""
 
 import contextlib
+import json
 import os
 import pathlib
 import signal
@@ -55,6 +56,29 @@ class ArchiveTest(unittest.TestCase):
         self.write(20)
         self.assertFalse(archived & self.archived())
         self.assertTrue((self.data / "past/limit-space").exists())
+        self.assert_reports("free disk space")
+
+    def assert_reports(self, cause: str) -> None:
+        node = self.cluster.nodes["1"]
+        self.assertIn(cause, node.await_log("past states reach back only"))
+        until(lambda: "past_cut" in str(self.top()["notices"]))
+        self.assertEqual(sum("past states reach" in line for line in node.log), 1)
+
+    def top(self) -> dict[str, object]:
+        argv = self.cluster.ctl_command("top", "--output=json")
+        result = subprocess.run(argv, check=False, stdout=subprocess.PIPE)
+        return dict(json.loads(result.stdout))
+
+    def test_an_explicit_limit_holds_and_is_only_a_notice(self) -> None:
+        self.assertNotIn("past_cut", str(self.top()))
+        self.cluster.end("1")
+        self.cluster.configure("1", past_mib=20)
+        self.cluster.start("1")
+        self.write(20)
+        until(lambda: 0 < self.cluster.metrics("1")["past_bytes"] <= 20 << 20)
+        self.assert_reports("within 20 MiB; set a higher past_mib")
+        self.assertNotIn("past", str(self.top()["warnings"]))
+        self.cluster.ctl("status")
 
     def test_another_program_fills_the_disk(self) -> None:
         archived = self.archived()
