@@ -49,7 +49,7 @@ std::optional<int> Import::CheckMessages() {
   if (const std::optional<int> code = CheckVersionForMessages()) {
     return code;
   }
-  if (const auto problem = messages_.Check(force_)) {
+  if (const auto problem = messages_.Check(mode_)) {
     return ctl_.Report(problem->error, problem->detail);
   }
   return std::nullopt;

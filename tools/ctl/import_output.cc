@@ -81,7 +81,7 @@ void Import::PrintAsText() const {
                  "%zu more lines failed; pass --output=json to list them all\n",
                  refused_ - kShownMax);
   }
-  if (has_records_ && !force_ && refused_ > stop_.timed_out()) {
+  if (has_records_ && !force() && refused_ > stop_.timed_out()) {
     std::fprintf(stderr,
                  "existing records and active actors were not changed; to "
                  "replace their values, pass --force\n");
@@ -109,9 +109,11 @@ void Import::PrintMessagesAsText() const {
   }
   if (messages_.already_there() > 0) {
     std::printf(
-        "skipped %s that an earlier import has stored; if all have run or were "
-        "discarded, --force stores them again\n",
-        MessageCount(messages_.already_there()).c_str());
+        "skipped %s that an earlier import has stored%s\n",
+        MessageCount(messages_.already_there()).c_str(),
+        mode_ == MessageImport::Mode::kAdd
+            ? ""
+            : "; if all have run or were discarded, --force stores them again");
   }
   if (messages_.remaining() > 0) {
     std::fprintf(

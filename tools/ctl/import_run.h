@@ -31,12 +31,13 @@ namespace raregistry::tools::registryctl {
 // than a thousand, but for a bit each. A third reading stores the messages.
 class Import {
  public:
-  Import(const Invocation& ctl, File file, bool integers, bool force)
+  Import(const Invocation& ctl, File file, bool integers,
+         MessageImport::Mode mode)
       : ctl_(ctl),
         file_(std::move(file)),
         begin_(ftello(file_.get())),
         integers_(integers),
-        force_(force),
+        mode_(mode),
         client_(&loop_, Options(ctl)) {}
 
   // The exit code.
@@ -88,6 +89,7 @@ class Import {
     lines_.Release(line);
   }
   void EndEmptySession();
+  bool force() const { return mode_ == MessageImport::Mode::kForce; }
   size_t names_and_records() const {
     return entries_ - kind_lines_ - messages_.total();
   }
@@ -109,7 +111,7 @@ class Import {
   const File file_;
   const off_t begin_;
   const bool integers_;
-  const bool force_;
+  const MessageImport::Mode mode_;
   net::EventLoop loop_;
   net::AsyncClient client_;
   Progress progress_;

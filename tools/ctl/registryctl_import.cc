@@ -210,7 +210,7 @@ void Import::Begin(PendingLine* line, raft::Time now) {
     const auto done = [this, line](const CallResult& result) {
       OnRegistered(line, result);
     };
-    return ImportRecord(&client_, entry, kinds_, force_, done);
+    return ImportRecord(&client_, entry, kinds_, force(), done);
   }
   if (IsActorEntry(kinds_, entry.registry, entry.key, entry.value)) {
     ++skipped_;
@@ -391,19 +391,33 @@ int RunImport(Invocation* ctl) {
   std::string create;
   bool integer = false;
   bool force = false;
+  bool add_messages = false;
   ctl->flags().Switch(
       "force", &force,
       "overwrite records that differ and deactivate their actors; import "
-      "messages even if their actor type already has other messages");
+      "messages beside other messages, and again if all of them have run");
+  ctl->flags().Switch(
+      "add-messages", &add_messages,
+      "import messages beside other messages; repeating the command stores no "
+      "message twice, even if it has run");
   ctl->flags().Switch(
       "integer", &integer,
       "store the values of a CSV file as integers instead of strings");
   ctl->flags().Choice("create", &create, {"unique", "duplicate"},
                       "create missing registries with this kind");
   if (auto code = ctl->Parse(1, 1)) return *code;
+  if (force && add_messages) {
+    return ctl->Usage(
+        "--force can store a message again, and --add-messages never does; "
+        "pass only one of them");
+  }
+  using Mode = MessageImport::Mode;
+  const Mode unforced = add_messages ? Mode::kAdd : Mode::kDefault;
   absl::StatusOr<File> file = OpenForReading(ctl->word(0));
   if (!file.ok()) return ctl->Refuse(std::string(file.status().message()));
-  return Import(*ctl, *std::move(file), integer, force).Run(create);
+  return Import(*ctl, *std::move(file), integer,
+                force ? Mode::kForce : unforced)
+      .Run(create);
 }
 
 }  // namespace raregistry::tools::registryctl

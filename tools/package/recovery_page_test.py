@@ -69,16 +69,25 @@ for key in ann new; do RAREGISTRY_PROGRAM=billing put $key bad; done
 RAREGISTRY_PROGRAM=billing registryctl records delete accounts bob
 put eve other
 registryctl messages discard accounts
+registryctl send accounts eve audit
 end=$(date +%FT%T.%N%:z)
 sleep 2.1
 RAREGISTRY_PROGRAM=billing put joe later
+"""
+# The other message stays. When the recovered message is gone, it does not come back.
+RECOVERED = """
+waiting() { registryctl messages list accounts | grep -c $1; }
+[ "$(waiting deposit) $(waiting audit)" = "1 1" ]
+registryctl messages discard accounts
+registryctl import lost.jsonl --add-messages
+[ "$(waiting deposit)" = 0 ]
 """
 # What must hold after the block that ends with these words.
 AFTER = {
     ">keys.txt": '[ "$(xargs <keys.txt)" = "ann bob new" ]',
     "apply fix.plan": '[ "$(states)" = "good good other later none" ]',
     "apply fix.plan.undo": '[ "$(states)" = "bad none other later bad" ]',
-    "--force": '[ "$(registryctl messages list accounts | grep -c deposit)" = 1 ]',
+    "--add-messages": RECOVERED,
 }
 BEFORE = {
     "Recovery": "",

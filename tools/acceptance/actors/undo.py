@@ -282,14 +282,17 @@ class Trial:
             return [host.ask(command) for host in bank.hosts.values()]
 
         expect((keys := export()) == ["lost", "lost_timer"], f"exported {keys}")
-        refusal = bank.try_ctl("import", str(path), "--force", "--timeout=60s")
+        command = "import", str(path), "--add-messages"
+        refusal = bank.try_ctl(*command, "--timeout=60s")
         expect(refusal.returncode == 1, "messages were imported beside running hosts")
         tell_hosts("drain")
         wait_for("no hosts", lambda: not self._json("count", "rooms.hosts")["count"])
         for _ in range(2):
-            bank.ctl("import", str(path), "--force")
+            bank.ctl(*command)
         tell_hosts("reset")
         self._run_messages()
+        bank.ctl(*command)
+        expect(bank.messages() == [], "messages that had run were imported again")
         for key, state in self._states(["ran", "lost", "waiting"]).items():
             expect(balance(state) == 1, f"the account {key} has {state!r}")
         rings = sum(runs["rings"] for runs in tell_hosts("runs"))

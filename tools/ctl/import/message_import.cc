@@ -54,17 +54,17 @@ bool MessageImport::Note(const ImportLine& entry) {
   return ++list.size == 1;
 }
 
-std::optional<MessageImport::Problem> MessageImport::Check(bool force) {
+std::optional<MessageImport::Problem> MessageImport::Check(Mode mode) {
   for (auto& [type, list] : lists_) {
-    if (auto problem = CheckType(type, force, &list)) {
+    if (auto problem = CheckType(type, mode, &list)) {
       return problem;
     }
   }
   return std::nullopt;
 }
 
-std::optional<MessageImport::Problem> MessageImport::CheckType(
-    const std::string& type, bool force, List* list) {
+std::optional<MessageImport::Problem> MessageImport::CheckHosts(
+    const std::string& type) const {
   const registry::ReadReply hosts = cluster_.read(
       registry::Lookup{type + std::string(registry::kActorHostsSuffix),
                        std::string(registry::kActorHostsKey)});
@@ -76,9 +76,33 @@ std::optional<MessageImport::Problem> MessageImport::CheckType(
                    "the actor type " + type +
                        " has hosts; stop them before you import its messages"};
   }
+  return std::nullopt;
+}
+
+void MessageImport::Resume(uint64_t done, List* list) {
+  --list->generation;
+  list->done_before = done;
+  already_there_ += done;
+}
+
+std::optional<MessageImport::Problem> MessageImport::CheckType(
+    const std::string& type, Mode mode, List* list) {
   const registry::ReadReply metadata = cluster_.read(registry::Metadata{type});
   if (ReadFailed(metadata)) {
     return Problem{metadata.error, metadata.detail};
+  }
+  std::optional<uint64_t> done;
+  for (; const auto next = list->ProgressIn(metadata); ++list->generation) {
+    done = next;
+  }
+  if (mode == Mode::kAdd) {
+    if (done.has_value()) {
+      Resume(*done, list);
+    }
+    return done == list->size ? std::nullopt : CheckHosts(type);
+  }
+  if (auto problem = CheckHosts(type)) {
+    return problem;
   }
   const registry::ReadReply waiting =
       cluster_.read(registry::ListMessages{.registry = type, .limit = 1});
@@ -87,21 +111,18 @@ std::optional<MessageImport::Problem> MessageImport::CheckType(
   }
   const uint64_t pending =
       waiting.messages.has_value() ? waiting.messages->totals.pending : 0;
-  std::optional<uint64_t> done;
-  for (; const auto next = list->ProgressIn(metadata); ++list->generation) {
-    done = next;
-  }
   // `force` resets the records, and so undoes the messages that have run.
+  const bool force = mode == Mode::kForce;
   if (done.has_value() && pending < *done && *done < list->size && !force) {
-    return Problem{
-        Error::kConflict,
-        "messages of an interrupted import into the actor type " + type +
-            " are gone; to start again, discard the rest and pass --force"};
+    return Problem{Error::kConflict,
+                   "messages of an interrupted import into the actor type " +
+                       type +
+                       " are gone; to import only the rest, pass "
+                       "--add-messages; to start again, discard the remaining "
+                       "messages and pass --force"};
   }
   if (done.has_value() && (!force || pending >= *done)) {
-    --list->generation;
-    list->done_before = *done;
-    already_there_ += *done;
+    Resume(*done, list);
     return std::nullopt;
   }
   // Another list has another key, so the cluster would store a message twice:
@@ -110,13 +131,13 @@ std::optional<MessageImport::Problem> MessageImport::CheckType(
   if (pending == 0 || (force && !done.has_value())) {
     return std::nullopt;
   }
-  return Problem{Error::kConflict,
-                 absl::StrCat("the actor type ", type,
-                              " already has messages, and those that are also "
-                              "in the file would run twice; run `registryctl "
-                              "messages discard ",
-                              type, "` first",
-                              force ? "" : ", or pass --force to add to them")};
+  return Problem{
+      Error::kConflict,
+      absl::StrCat("the actor type ", type,
+                   " already has messages, and those that are also in the file "
+                   "would run twice; run `registryctl messages discard ",
+                   type, "` first",
+                   force ? "" : ", or pass --add-messages to add to them")};
 }
 
 std::optional<MessageImport::Problem> MessageImport::Store(

@@ -35,14 +35,23 @@ class MessageImport {
     NumberedLine line = {};  // of Store: the first of the refused batch
   };
 
+  enum class Mode : uint8_t {
+    // Does not begin a list if its type already has messages.
+    kDefault,
+    // Stores whatever part of a list no earlier import has stored.
+    kAdd,
+    // Begins a list beside other messages, and imports a list again if all of
+    // its messages are gone.
+    kForce,
+  };
+
   explicit MessageImport(Cluster cluster) : cluster_(std::move(cluster)) {}
 
   // Returns true for the first message of its type.
   bool Note(const ImportLine& entry);
-  // Refuses a type that has hosts. Without `force`, it also refuses to begin a
-  // list if the type already has messages. With it, a list whose messages have
-  // all run is imported again. It changes nothing in the cluster.
-  std::optional<Problem> Check(bool force);
+  // Refuses a type that has hosts, unless kAdd has nothing to store there. It
+  // changes nothing in the cluster.
+  std::optional<Problem> Check(Mode mode);
   // Sends a batch when it is full, or when it ends its list. After a problem,
   // the caller must stop.
   std::optional<Problem> Store(const NumberedLine& line);
@@ -71,8 +80,11 @@ class MessageImport {
     size_t batch_line = 0;
   };
 
-  std::optional<Problem> CheckType(const std::string& type, bool force,
+  std::optional<Problem> CheckType(const std::string& type, Mode mode,
                                    List* list);
+  std::optional<Problem> CheckHosts(const std::string& type) const;
+  // Continues the latest generation, of which `done` messages are stored.
+  void Resume(uint64_t done, List* list);
   std::optional<Problem> SendBatch(List* list);
 
   const Cluster cluster_;

@@ -114,6 +114,8 @@ TEST(MessageLineTest, AWrongLineIsRefused) {
 // A cluster that follows the rules of ImportMessages.
 class MessageImportTest : public testing::Test {
  protected:
+  using Mode = MessageImport::Mode;
+
   registry::ReadReply Read(const registry::ReadOperation& read) {
     registry::ReadReply reply;
     if (std::holds_alternative<registry::Lookup>(read)) {
@@ -155,7 +157,7 @@ class MessageImportTest : public testing::Test {
     for (const NumberedLine& line : lines) {
       run.Note(line.entry);
     }
-    auto problem = run.Check(force_);
+    auto problem = run.Check(mode_);
     const auto again = later.empty() ? lines : *MessagesIn(later);
     for (size_t i = 0; i < again.size() && !problem.has_value(); ++i) {
       problem = run.Store(again[i]);
@@ -185,7 +187,7 @@ class MessageImportTest : public testing::Test {
   size_t hosts_ = 0;
   int batches_ = 0;
   int lost_ = 0;  // the batch whose response is lost
-  bool force_ = false;
+  Mode mode_ = Mode::kDefault;
 };
 
 TEST_F(MessageImportTest, AResumedImportKeepsTheOrderAndAddsNothingTwice) {
@@ -218,7 +220,7 @@ TEST_F(MessageImportTest, LargeRequestsMakeSmallBatches) {
 
 TEST_F(MessageImportTest, AnyTypeWithHostsPreventsEveryBatch) {
   hosts_ = 1;
-  force_ = true;
+  mode_ = Mode::kForce;
   EXPECT_THAT(Import(Lines(1)), HasSubstr("type t has hosts"));
   EXPECT_EQ(batches_, 0);
 }
@@ -226,7 +228,7 @@ TEST_F(MessageImportTest, AnyTypeWithHostsPreventsEveryBatch) {
 TEST_F(MessageImportTest, ACompleteFileDoesNotRepeatItsTruncatedCopy) {
   EXPECT_EQ(Import(Lines(2)), "2+0");
   EXPECT_THAT(Import(Lines(3)), HasSubstr("already has messages"));
-  force_ = true;
+  mode_ = Mode::kForce;
   EXPECT_EQ(Import(Lines(3)), "3+0");
 }
 
@@ -234,7 +236,7 @@ TEST_F(MessageImportTest, OnlyForceRepeatsMessagesThatHaveAllRun) {
   EXPECT_EQ(Import(Lines(2)), "2+0");
   stored_["t"].pop_back();
   EXPECT_EQ(Import(Lines(2)), "0+2");
-  force_ = true;
+  mode_ = Mode::kForce;
   EXPECT_THAT(Import(Lines(2)), HasSubstr("already has messages"));
   stored_["t"].pop_back();
   EXPECT_EQ(Import(Lines(2)), "2+0");
@@ -246,8 +248,43 @@ TEST_F(MessageImportTest, AnImportDoesNotResumeAfterADiscard) {
   EXPECT_EQ(Import(Lines(300)), "1: ");
   stored_.clear();
   EXPECT_THAT(Import(Lines(300)), HasSubstr("to start again"));
-  force_ = true;
+  mode_ = Mode::kForce;
   EXPECT_EQ(Import(Lines(300)), "300+0");
+}
+
+TEST_F(MessageImportTest, AddingStoresNothingTwiceWhateverHasRun) {
+  mode_ = Mode::kAdd;
+  stored_["t"] = {"other"};
+  EXPECT_EQ(Import(Lines(2)), "2+0");
+  for (; !stored_["t"].empty(); stored_["t"].pop_back()) {
+    EXPECT_EQ(Import(Lines(2)), "0+2");
+  }
+  hosts_ = 1;
+  EXPECT_EQ(Import(Lines(2)), "0+2");
+  EXPECT_THAT(Import(Lines(3)), HasSubstr("has hosts"));
+  EXPECT_EQ(batches_, 1);
+}
+
+TEST_F(MessageImportTest, AddingResumesAfterTheFirstPartHasRun) {
+  mode_ = Mode::kAdd;
+  lost_ = 1;
+  EXPECT_EQ(Import(Lines(300)), "1: ");
+  stored_["t"] = {"other"};
+  hosts_ = 1;
+  EXPECT_THAT(Import(Lines(300)), HasSubstr("has hosts"));
+  hosts_ = 0;
+  EXPECT_EQ(Import(Lines(300)), "172+128");
+  EXPECT_EQ(stored_["t"][1], "128");
+}
+
+TEST_F(MessageImportTest, AddingResumesAForcedRepetition) {
+  EXPECT_EQ(Import(Lines(200)), "200+0");
+  stored_.clear();
+  mode_ = Mode::kForce;
+  lost_ = batches_ + 1;
+  EXPECT_EQ(Import(Lines(200)), "1: ");
+  mode_ = Mode::kAdd;
+  EXPECT_EQ(Import(Lines(200)), "72+128");
 }
 
 TEST_F(MessageImportTest, AFileThatChangesIsReported) {
