@@ -64,6 +64,15 @@ void WriteRevisionBefore(RevisionBefore before, JsonWriter* json) {
 }
 
 int ReportRemaining(const SweepResult& result) {
+  if (result.unconfirmed) {
+    std::fputs(
+        "registryctl: matching messages may remain, because the type's "
+        "messages change faster than they can be listed\n"
+        "  stop the hosts and run the command again, or select one actor or "
+        "one timer name\n",
+        stderr);
+    return kRefused;
+  }
   if (result.remaining == 0) {
     return kDone;
   }

@@ -15,7 +15,8 @@ bool MayComeFromType(const registry::ActorMessage& message,
     case registry::ActorMessage::Kind::kSingle:
       // A delayed message does not record its sender. A retry has a due time
       // even if the message had no delay.
-      return message.due != registry::ClusterTime() && !message.retried();
+      return message.retried() ? message.first_due > message.sent
+                               : message.due != registry::ClusterTime();
     case registry::ActorMessage::Kind::kFromSession:
       break;
   }
@@ -29,7 +30,8 @@ MessagePager::MessagePager(MessageAccess* access,
                            bool with_successors)
     : access_(access),
       selection_(*selection),
-      with_successors_(with_successors) {}
+      with_successors_(with_successors),
+      listed_range_(selection->range) {}
 
 bool MessagePager::Next() {
   const bool found_id = selection_.id.has_value() && selected_ > 0;
@@ -37,7 +39,7 @@ bool MessagePager::Next() {
     return false;
   }
   reply_ = access_->List({.registry = selection_.type,
-                          .range = selection_.range,
+                          .range = listed_range_,
                           .after = page_.next,
                           .failing = selection_.failing});
   if (reply_.error != registry::Error::kOk) {
@@ -49,7 +51,12 @@ bool MessagePager::Next() {
   page_ = std::exchange(reply_.messages, {}).value_or(registry::MessagePage());
   std::vector<std::string> keys = std::exchange(reply_.keys, {});
   std::vector<registry::ActorMessage> all = std::exchange(page_.messages, {});
+  if (pages_ == 0) {
+    first_new_id_ = registry::MessageIdAt(reply_.revision + 1, 0);
+    unseen_ = page_.totals.pending;
+  }
   for (size_t i = 0; i < all.size(); ++i) {
+    unseen_ -= all[i].id < first_new_id_ ? 1 : 0;
     if (Selects(keys[i], all[i])) {
       reply_.keys.push_back(std::move(keys[i]));
       page_.messages.push_back(std::move(all[i]));
@@ -64,6 +71,18 @@ void MessagePager::Rewind() {
   page_ = {};
   pages_ = 0;
   selected_ = 0;
+}
+
+void MessagePager::RewindToWholeType() {
+  listed_range_ = {};
+  Rewind();
+}
+
+bool MessagePager::saw_all() const {
+  // A new message of the same actor has a higher ID, so it is on a later page.
+  const bool stays_with_actor =
+      selection_.range.one() || selection_.timer.has_value();
+  return pages_ == 1 || stays_with_actor || unseen_ == 0;
 }
 
 bool MessagePager::Selects(const std::string& key,
@@ -85,7 +104,7 @@ bool MessagePager::Selects(const std::string& key,
   return (!selection_.id.has_value() || message.id == *selection_.id) &&
          (!selection_.method.has_value() ||
           message.method == *selection_.method) &&
-         !selection_.spared_keys.contains(key);
+         selection_.range.Has(key) && !selection_.spared_keys.contains(key);
 }
 
 }  // namespace raregistry::tools::registryctl

@@ -50,6 +50,9 @@ class MessagePager {
   bool Next();
   // Makes Next begin at the first key again.
   void Rewind();
+  // Like Rewind, but from now on the pager reads all keys of the type, so that
+  // it can compare the messages with the type's total. It selects no more.
+  void RewindToWholeType();
 
   // The last response, with only the selected keys and messages.
   const registry::ReadReply& reply() const { return reply_; }
@@ -58,6 +61,11 @@ class MessagePager {
   // These count from the last Rewind, and include the current page.
   uint64_t pages() const { return pages_; }
   uint64_t selected() const { return selected_; }
+  // After the last page: whether the pages are sure to have included every
+  // message that matched at one moment. Pages are not one snapshot:
+  //   the page with the key a is read; a message for z runs, and sends to a
+  //   the page with z is read, and neither message was seen
+  bool saw_all() const;
 
  private:
   bool Selects(const std::string& key,
@@ -66,11 +74,16 @@ class MessagePager {
   MessageAccess* const access_;
   const MessageSelection& selection_;
   const bool with_successors_;
+  registry::KeyRange listed_range_;
   registry::Revision first_revision_;
   registry::ReadReply reply_;
   registry::MessagePage page_;
   uint64_t pages_ = 0;
   uint64_t selected_ = 0;
+  // The type's messages at the first page after the last Rewind have lower IDs
+  // than `first_new_id_`. No page has included `unseen_` of those messages.
+  registry::ActorMessageId first_new_id_;
+  uint64_t unseen_ = 0;
 };
 
 }  // namespace raregistry::tools::registryctl

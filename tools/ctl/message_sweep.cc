@@ -47,16 +47,18 @@ class MessageSweep {
       const bool is_first = fewest == UINT64_MAX;
       const uint64_t missed_before = result_.missed;
       RunRound();
-      // Several pages need a second look, because they are not one snapshot:
-      //   the page with the key a is read; a message for z runs, and sends to a
-      //   the page with z is read, and neither message was seen
-      const bool saw_all =
-          pager_.pages() == 1 || (!is_first && pager_.selected() == 0);
-      if (!ok() || (result_.missed == missed_before && saw_all)) {
+      // Several pages get a second look for what handlers have sent meanwhile.
+      const bool found_none = !is_first && pager_.selected() == 0;
+      const bool is_last =
+          pager_.pages() == 1 || (found_none && pager_.saw_all());
+      if (!ok() || (result_.missed == missed_before && is_last)) {
         return;
       }
       fruitless = pager_.selected() < fewest ? 0 : fruitless + 1;
       fewest = std::min(fewest, pager_.selected());
+      if (found_none) {
+        pager_.RewindToWholeType();
+      }
     }
     CountRemaining();
   }
@@ -122,6 +124,7 @@ class MessageSweep {
       }
       result_.remaining = pager_.selected();
     }
+    result_.unconfirmed = result_.remaining == 0 && !pager_.saw_all();
   }
 
   MessageAccess* const access_;

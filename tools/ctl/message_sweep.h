@@ -36,6 +36,8 @@ struct SweepResult {
   uint64_t remaining = 0;
   std::string remaining_key;
   std::string remaining_method;
+  // A discard saw no remaining message, but it may have overlooked some.
+  bool unconfirmed = false;
   RevisionBefore before;
 };
 

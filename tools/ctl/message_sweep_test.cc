@@ -22,15 +22,21 @@ class MessageSweepTest : public testing::Test, public MessageAccess {
   registry::ReadReply List(const registry::ListMessages& list) override {
     registry::ReadReply reply{.revision = revision_};
     registry::MessagePage& page = reply.messages.emplace();
-    auto next = stored_.upper_bound(list.after.value_or(MessagePlace()));
-    for (; next != stored_.end() && reply.keys.size() < page_size_; ++next) {
+    page.totals.pending = stored_.size();
+    auto next = stored_.upper_bound(
+        list.after.value_or(MessagePlace{list.range.from, {}}));
+    const auto has_next = [&] {
+      return next != stored_.end() && list.range.Has(next->first.key);
+    };
+    for (; has_next() && reply.keys.size() < page_size_; ++next) {
       reply.keys.push_back(next->first.key);
       page.messages.push_back(next->second);
     }
-    if (next != stored_.end()) {
+    if (has_next()) {
       page.next = std::prev(next)->first;
     }
     ++lists_;
+    listed_last_page_ = !has_next();
     after_list_();
     return reply;
   }
@@ -75,6 +81,22 @@ class MessageSweepTest : public testing::Test, public MessageAccess {
       }
     }
   }
+  // Stores two pages of other messages, and a message that two actors pass to
+  // each other so that it is never on the page that is read.
+  void StoreElusiveMessage(int hops) {
+    page_size_ = 1;
+    Store("m", {.method = "other"});
+    Store("n", {.method = "other"});
+    const ActorMessage ball{
+        .kind = Kind::kFromActor, .source = "t/a", .method = "ball"};
+    after_list_ = [=, this,
+                   place = MessagePlace{"z", Store("z", ball)}]() mutable {
+      if (lists_ <= hops && stored_.erase(place) > 0) {
+        const std::string key = listed_last_page_ ? "z" : "a";
+        place = {key, Store(key, ball)};
+      }
+    };
+  }
   SweepResult Discard(const MessageSelection& selection = {"t"}) {
     return DiscardMessages(this, selection);
   }
@@ -83,6 +105,7 @@ class MessageSweepTest : public testing::Test, public MessageAccess {
   registry::Revision revision_{1};
   size_t page_size_ = 1000;
   int lists_ = 0;
+  bool listed_last_page_ = false;
   bool reschedules_ = false;
   std::function<void()> after_list_ = [] {};
   std::vector<Error> errors_;  // of the commands of each page
@@ -135,6 +158,59 @@ TEST_F(MessageSweepTest, AMessageThatMovesToAnEarlierPageIsFound) {
   };
   EXPECT_EQ(Discard().changed, 2u);
   EXPECT_TRUE(stored_.empty());
+}
+
+TEST_F(MessageSweepTest, AMessageThatEvadesSeveralRoundsIsFound) {
+  StoreElusiveMessage(/*hops=*/10);
+  const SweepResult result = Discard({.type = "t", .method = "ball"});
+  EXPECT_EQ(result.changed, 1u);
+  EXPECT_FALSE(result.unconfirmed);
+  EXPECT_EQ(stored_.size(), 2u);
+}
+
+TEST_F(MessageSweepTest, AMessageThatNoPageShowsPreventsSuccess) {
+  StoreElusiveMessage(/*hops=*/1000);
+  const SweepResult result = Discard({.type = "t", .method = "ball"});
+  EXPECT_EQ(result.changed + result.remaining, 0u);
+  EXPECT_TRUE(result.unconfirmed);
+}
+
+TEST_F(MessageSweepTest, OtherTrafficDoesNotHideATimerOrTheMessagesOfAKey) {
+  StoreElusiveMessage(/*hops=*/1000);
+  EXPECT_FALSE(Discard({.type = "t", .timer = "beat"}).unconfirmed);
+  Store("m", {.method = "other"});
+  EXPECT_FALSE(Discard({.type = "t",
+                        .range = registry::KeyRange::OfKey("m"),
+                        .method = "ball"})
+                   .unconfirmed);
+}
+
+TEST_F(MessageSweepTest, APrefixWithPagesOfSparedMessagesIsConfirmed) {
+  page_size_ = 1;
+  StoreTimers(3);
+  Store("z", {});
+  const SweepResult result =
+      Discard({.type = "t",
+               .range = registry::KeyRange::OfPrefix("k"),
+               .spared_keys = {"k0", "k1"}});
+  EXPECT_EQ(result.changed, 1u);
+  EXPECT_FALSE(result.unconfirmed);
+  EXPECT_EQ(stored_.size(), 3u);
+}
+
+TEST_F(MessageSweepTest, ADelayedSuccessorThatHasFailedIsDiscarded) {
+  const registry::ClusterTime sent(1);
+  const registry::ClusterTime due(2);
+  Store("a", {.sent = sent, .due = due});
+  after_list_ = [=, this] {
+    if (lists_ == 1) {
+      stored_.clear();
+      Store("a", {.failures = 1, .sent = sent, .due = due, .first_due = due});
+      Store("b", {.failures = 1, .sent = sent, .due = due, .first_due = sent});
+    }
+  };
+  EXPECT_EQ(Discard().changed, 1u);
+  EXPECT_EQ(stored_.begin()->first.key, "b");
 }
 
 TEST_F(MessageSweepTest, IdleMessagesAreReadOnce) {

@@ -217,8 +217,8 @@ If a timer for a fixed date was set while the clocks were wrong, `reschedule` ma
 so select the other timers with --timer. A message is parked if its host repeatedly crashed or
 lost the actor while handling it. A parked message does not run again until you retry it.
 
-`discard` also stops periodic timers. If handlers send messages faster than it can discard them,
-it says how many remain, and exits with 1.
+`discard` also stops periodic timers. If matching messages remain, or if the type is so busy that
+it cannot rule that out, it says so and exits with 1.
 
 `list` needs the `write` permission. The other subcommands need `admin`.)",
      .run = RunMessages},
@@ -269,8 +269,8 @@ FILE is a path, or - for standard input. These formats are accepted:
 A JSON object with the field "record" instead of "value" is a record.
 
 The file can contain the messages and timers from `export --messages`. Their actor types must
-have no hosts. The messages get new IDs, and importing the same file again stores none twice.
-Only once all of them have run or been discarded does --force store them a second time.
+have no hosts. If a type has other messages, pass --add-messages. The messages get new IDs.
+Importing the same file again stores none twice, unless all are gone and you pass --force.
 
 Each run registers its names in a new permanent session. To remove them, pass that session's
 number to `registryctl end-session`. You can safely repeat an interrupted import, because names

@@ -89,6 +89,7 @@ class MessagesTest(HttpCase):
         (found,) = self.messages("list", name, f"--id={last}")["messages"]
         self.assertEqual(found["key"], "z")
         self.assertEqual(self.messages("retry", name)["retried"], 0)
+        self.assertEqual(self.messages("discard", name, "--method=x")["discarded"], 0)
         self.assertEqual(self.messages("discard", name, "many")["discarded"], 1050)
         self.assertEqual(self.messages("list", name)["totals"]["pending"], 1)
 
@@ -216,6 +217,17 @@ class MessagesTest(HttpCase):
         timer = {"registry": self.registry, "key": key, "timer": "t", "method": "m"}
         times = {"sent_us": sent_ms * 1000, "due_us": (sent_ms + delay_ms) * 1000}
         return json.dumps(timer | times | {"request": "", "parked": False}) + "\n"
+
+    def test_messages_are_added_once(self) -> None:
+        self.ok("POST", f"messages/{self.registry}/other?method=m")
+        file, add = self.timer_line("k", 1, 1), ("import", "-", "--add-messages")
+        self.assertIn(add[-1], self.cluster.ctl("import", "-", text=file, code=1))
+        self.assertIn("only one", self.cluster.ctl(*add, "--force", text=file, code=2))
+        self.assertIn("stored 1 message", self.cluster.ctl(*add, text=file))
+        self.assertEqual(self.keys_with_messages(), ["k", "other"])
+        self.messages("discard", self.registry)
+        self.assertIn("skipped 1 message", self.cluster.ctl(*add, text=file))
+        self.assertEqual(self.keys_with_messages(), [])
 
     def test_messages_wait_for_the_records_of_their_file(self):
         self.ok("PUT", f"records/{self.registry}/k", "old")
