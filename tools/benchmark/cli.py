@@ -59,10 +59,11 @@ SECTIONS = {
     "servers": Section("Failover of a server", holders.servers, default=False),
     "fleet": Section("A fleet of services", fleet.services, default=False),
     "retention": Section("Cost of past states", past.retention, default=False),
+    "past_p99": Section("Latency with past states", past.latency, default=False),
     "reading": Section("Reading past states", past.reading, default=False),
     "release": Section("Comparison with a release", throughput.release, default=False),
 }
-GROUPS = {"security": ["tls", "accounts"], "past": ["retention", "reading"]}
+GROUPS = {"security": ["tls", "accounts"], "past": ["retention", "past_p99", "reading"]}
 
 
 def _path(text: str) -> pathlib.Path:
@@ -77,7 +78,7 @@ def _parser() -> argparse.ArgumentParser:
         for name, section in SECTIONS.items()
     )
     for name, members in GROUPS.items():
-        sections += f"  {name:13}The sections {' and '.join(members)}\n"
+        sections += f"  {name:13}The sections {', '.join(members)}\n"
     parser = argparse.ArgumentParser(
         prog="benchmark",
         description="Measures RaRegistry on this machine, and prints Markdown.",

@@ -5,11 +5,12 @@ import os
 import pathlib
 import shutil
 import unittest
+from unittest import mock
 
 import skip
-from benchmark import holders
+from benchmark import holders, processes
 from benchmark.deployment import REGISTRY, Deployment, Load
-from benchmark.processes import BenchmarkError, proc_bytes, wait_for
+from benchmark.processes import BenchmarkError, proc_bytes, proc_field, wait_for
 from benchmark.settings import SONAME, Settings
 
 SETTINGS = Settings(
@@ -54,6 +55,22 @@ class DeploymentTest(unittest.TestCase):
             with Deployment(SETTINGS, size=1) as cluster:
                 cluster.nodes["1"].process.kill()
                 cluster.nodes["1"].process.wait()
+
+    def test_the_wait_for_quiet_outlasts_a_write_to_the_raft_log(self) -> None:
+        [pid] = self.node.pids
+        self.node.ctl("records", "put", REGISTRY, "key", "value")
+        readings = []
+
+        def read_and_write(file: str, name: str) -> str:
+            readings.append(int(value := proc_field(file, name)))
+            if len(readings) == 1:
+                self.node.ctl("records", "put", REGISTRY, "key", "x" * 10_000)
+            return value
+
+        with mock.patch.object(processes, "proc_field", read_and_write):
+            processes.await_no_writes([pid], 0.01)
+        self.assertGreater(len(readings), 2)
+        self.assertLess(readings[-1] - readings[-2], processes.BLOCK_BYTES)
 
     def test_a_count_is_exact(self):
         for flags in ({}, {"rate": 100_000}):

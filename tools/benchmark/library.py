@@ -10,7 +10,7 @@ from benchmark.actors import IN_FLIGHT, MORE_IN_FLIGHT, SMALL
 from benchmark.deployment import App, Deployment
 from benchmark.peers import Etcd, Redis
 from benchmark.settings import Settings
-from benchmark.stats import alternate, ratios, summary
+from benchmark.stats import alternate, ratio_summary, summary
 
 OURS, RELEASE, ETCD, REDIS = "Result", "Release", "etcd", "Redis"
 KEEP_ALIVE_SECONDS = fleet.LEASE_SECONDS / 3
@@ -208,7 +208,7 @@ def _print(rows: Rows) -> None:
             header += [other, "Ratio"]
             for line, row in zip(lines, rows.values()):
                 if theirs := row.get(other):
-                    line += [summary(theirs), summary(ratios(row[OURS], theirs))]
+                    line += [summary(theirs), ratio_summary(row[OURS], theirs)]
                 else:
                     line += ["", ""]
     report.table(header, lines)

@@ -8,7 +8,7 @@ import pathlib
 import shutil
 import subprocess
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent import futures
 from functools import partial
 
@@ -17,13 +17,15 @@ from benchmark.actors import MORE_IN_FLIGHT, SMALL
 from benchmark.deployment import App, Deployment, Load
 from benchmark.report import Comparison
 from benchmark.settings import Settings
-from benchmark.stats import alternate
+from benchmark.stats import alternate, median_interval, number, ratios
 
-ARCHIVE_MIB = 256  # the default of past_mib
+ARCHIVE_MIB = 256  # what a node keeps by default if its state is small
 # The disk's tail latency drifts within seconds, so the clusters alternate often.
 WRITES_PER_SAMPLE = 2_048
-SAMPLES_PER_ROUND = 8
+LATENCY_SECONDS_PER_ROUND = 30
+QUIET_SECONDS = 1
 EVENTS = ("Archived", "Packed", "Expired")
+NO_PAST = "past_mib = 0"
 
 
 def _archive(cluster: Deployment) -> dict[pathlib.Path, int]:
@@ -45,26 +47,75 @@ def _fill_archive(cluster: Deployment) -> None:
         cluster.ctl("import", str(path), "--create=unique", "--force")
 
 
-def _observed(
-    cluster: Deployment, sample: Callable[[], float], events: collections.Counter[str]
-) -> float:
-    """Takes a sample, and counts what happens to archived files meanwhile."""
-    before, running = _archive(cluster), True
-    with futures.ThreadPoolExecutor() as pool:
-        result = pool.submit(sample)
-        while running:
-            running = not futures.wait([result], timeout=0.2).done
-            now = _archive(cluster)
-            events["Archived"] += len(now.keys() - before.keys())
-            events["Packed"] += sum(now[path] < before.get(path, 0) for path in now)
-            events["Expired"] += len(before.keys() - now.keys())
-            before = now
-    processes.wait_for(
-        "the packing, which would slow down the other cluster",
-        lambda: not any(cluster.directory.glob("n*/wal/packing.tmp")),
-    )
-    processes.settle(cluster.pids)
-    return result.result()
+class _Trial:
+    """Compares a cluster that keeps its past, and a control, with a baseline.
+
+    The control has the baseline's settings, so its ratio shows the method's error.
+    The baseline's sample is in the middle of each round. The other two clusters
+    therefore take turns in the same two positions.
+    """
+
+    def __init__(self, stack: contextlib.ExitStack, settings: Settings) -> None:
+        configs = "", f"{NO_PAST}\n", f"{NO_PAST}\n"
+        self.clusters = [stack.enter_context(Deployment(settings, c)) for c in configs]
+        self._quiet_seconds = 0 if settings.smoke else QUIET_SECONDS
+        self._samples: list[list[float]] = [[] for _ in configs]
+        self._events: collections.Counter[str] = collections.Counter()
+        with futures.ThreadPoolExecutor() as pool:
+            list(pool.map(_fill_archive, self.clusters))
+        if not settings.smoke and not _archive(self.clusters[0]):
+            raise processes.BenchmarkError("the nodes have archived nothing")
+
+    def _observed(self, sample: Callable[[], float]) -> float:
+        """Takes a sample, and counts what happens to archived files meanwhile.
+
+        Every sample polls the first cluster's files, so that all bear the same load.
+        """
+        pids = [pid for cluster in self.clusters for pid in cluster.pids]
+        processes.await_no_writes(pids, self._quiet_seconds)
+        before, running = _archive(self.clusters[0]), True
+        with futures.ThreadPoolExecutor() as pool:
+            result = pool.submit(sample)
+            while running:
+                running = not futures.wait([result], timeout=0.2).done
+                now = _archive(self.clusters[0])
+                self._events["Archived"] += len(now.keys() - before.keys())
+                self._events["Packed"] += sum(now[p] < before.get(p, 0) for p in now)
+                self._events["Expired"] += len(before.keys() - now.keys())
+                before = now
+        return result.result()
+
+    def measure(self, rounds: int, samples: Sequence[Callable[[], float]]) -> None:
+        """`samples` has a function for each cluster."""
+        taken = alternate(rounds, *(partial(self._observed, one) for one in samples))
+        for earlier, new in zip(self._samples, taken, strict=True):
+            earlier.extend(new)
+
+    def results(self, name: str, method: str) -> list[Comparison]:
+        kept, baseline, control = self._samples
+        rows = [
+            Comparison(name, kept, f"`{NO_PAST}`", baseline),
+            Comparison("Control, with equal settings", control, "the same", baseline),
+        ]
+        report.paragraph(
+            "Three clusters have records, and have written enough to fill the default "
+            "archive. One keeps its past. The baseline and the control have "
+            f"`{NO_PAST}`, so the control's ratio differs from 1 only by the method's "
+            f"error. Each sample begins when no node has written for {QUIET_SECONDS} "
+            f"s. {method} Samples per cluster: {len(baseline)}. The first table counts "
+            "the archived files of three nodes during the samples."
+        )
+        report.table(EVENTS, [[str(self._events[event]) for event in EVENTS]])
+        report.table(
+            ["Measurement", "95% confidence interval of the median ratio"],
+            ([row.name, _interval(row)] for row in rows),
+        )
+        return rows
+
+
+def _interval(row: Comparison) -> str:
+    bounds = median_interval(ratios(row.values, row.baseline))
+    return "–".join(map(number, bounds)) if bounds else "needs at least 6 samples"
 
 
 def _writer(stack: contextlib.ExitStack, cluster: Deployment) -> App:
@@ -86,42 +137,31 @@ def _p99(cluster: Deployment) -> float:
 
 
 def retention(settings: Settings) -> list[Comparison]:
-    rows: list[Comparison] = []
-    activity: list[list[str]] = []
-
-    def compare(name: str, rounds: int, samples: list[partial[float]]) -> None:
-        events: collections.Counter[str] = collections.Counter()
-        pairs = zip(clusters, samples)
-        on, off = alternate(rounds, *(partial(_observed, *p, events) for p in pairs))
-        rows.append(Comparison(name, on, "`past_mib = 0`", off))
-        activity.append([name, *(str(events[event]) for event in EVENTS)])
-
+    seconds = settings.seconds * (1 if settings.smoke else 6)
     with contextlib.ExitStack() as stack:
-        configs = "", "past_mib = 0\n"
-        clusters = [stack.enter_context(Deployment(settings, one)) for one in configs]
-        for cluster in clusters:
-            _fill_archive(cluster)
-        if not settings.smoke and not _archive(clusters[0]):
-            raise processes.BenchmarkError("the nodes have archived nothing")
-        seconds = settings.seconds * (1 if settings.smoke else 6)
-        compare(
-            f"Actor writes/s, {MORE_IN_FLIGHT:,} in flight",
-            settings.rounds,
-            [partial(_write, settings, _writer(stack, c), seconds) for c in clusters],
-        )
-        compare(
-            "p99 of one client's registrations, µs",
-            1 if settings.smoke else SAMPLES_PER_ROUND * settings.rounds,
-            [partial(_p99, cluster) for cluster in clusters],
-        )
-    report.paragraph(
-        "Both clusters have records, and have written enough to fill the default "
-        f"archive. A sample of actor writes lasts {seconds:g} s. The single client "
-        f"gets {SAMPLES_PER_ROUND} samples of {WRITES_PER_SAMPLE:,} writes per round. "
-        "The first table counts the files of all three nodes during the samples."
+        trial = _Trial(stack, settings)
+        callers = [_writer(stack, cluster) for cluster in trial.clusters]
+        samples = [partial(_write, settings, caller, seconds) for caller in callers]
+        trial.measure(settings.rounds, samples)
+    name = f"Actor writes/s, {MORE_IN_FLIGHT:,} in flight"
+    return trial.results(name, f"A sample lasts {seconds:g} s.")
+
+
+def latency(settings: Settings) -> list[Comparison]:
+    seconds = 0 if settings.smoke else LATENCY_SECONDS_PER_ROUND * settings.rounds
+    with contextlib.ExitStack() as stack:
+        trial = _Trial(stack, settings)
+        deadline = time.monotonic() + seconds
+        while True:
+            # Two rounds use each order once.
+            trial.measure(2, [partial(_p99, cluster) for cluster in trial.clusters])
+            if time.monotonic() >= deadline:
+                break
+    return trial.results(
+        "p99 of one client's registrations, µs",
+        f"A sample has {WRITES_PER_SAMPLE:,} writes, and the clusters take turns for "
+        f"{seconds} s.",
     )
-    report.table(["Measurement", *EVENTS], activity)
-    return rows
 
 
 def _grow_log(cluster: Deployment, caller: App, entries: int) -> pathlib.Path:

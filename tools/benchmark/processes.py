@@ -17,6 +17,7 @@ import supervisor
 T = TypeVar("T")
 LIBC = ctypes.CDLL(None)
 TIMEOUT_SECONDS = 1800
+BLOCK_BYTES = 4096
 
 
 class BenchmarkError(Exception):
@@ -90,6 +91,27 @@ def settle(pids: Sequence[int]) -> None:
         time.sleep(interval)
         if cpu_seconds(pids) - before < 0.1 * interval:
             return
+
+
+def await_no_writes(pids: Sequence[int], seconds: float) -> None:
+    """Waits until no process has written a block's worth of bytes for `seconds`.
+
+    Fewer bytes do not count, because an idle node notes the time every second.
+    """
+
+    def written() -> list[int]:
+        return [int(proc_field(f"{pid}/io", "wchar")) for pid in pids]
+
+    since, before = time.monotonic(), written()
+
+    def is_quiet() -> bool:
+        nonlocal since, before
+        now = written()
+        if any(new - old >= BLOCK_BYTES for new, old in zip(now, before)):
+            since, before = time.monotonic(), now
+        return time.monotonic() - since >= seconds
+
+    wait_for("the nodes to stop writing", is_quiet, interval=0.05)
 
 
 def proc_field(file: str, name: str) -> str:

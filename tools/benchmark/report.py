@@ -6,7 +6,7 @@ import textwrap
 from collections.abc import Iterable, Sequence
 
 from benchmark.cpu import Rate
-from benchmark.stats import number, ratios, summary
+from benchmark.stats import number, ratio_summary, summary
 
 CPU_COLUMN = "CPU µs per request"
 
@@ -34,7 +34,7 @@ class Comparison:
     def _ratio(self) -> str:
         if not self.baseline:
             return ""
-        text = summary(ratios(self.values, self.baseline))
+        text = ratio_summary(self.values, self.baseline)
         sides = {"result": self.values, "baseline": self.baseline}
         if limited := [name for name in sides if _generator_limited(sides[name])]:
             text += f"; the load generator limits the {' and the '.join(limited)}"

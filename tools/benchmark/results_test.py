@@ -44,6 +44,14 @@ class StatisticsTest(unittest.TestCase):
         row = Comparison("x", [10, 20, 90], "peer", [5, 40, 30])
         self.assertEqual(row.cells(with_cpu=False)[3], "2.00 (0.500–3.00)")
 
+    def test_a_ratio_and_its_inverse_cancel_out(self) -> None:
+        row = Comparison("x", [18, 10], "peer", [10, 18])
+        self.assertEqual(row.cells(with_cpu=False)[3], "1.00 (0.556–1.80)")
+
+    def test_the_confidence_interval_is_that_of_the_sign_test(self) -> None:
+        for count, interval in (5, None), (6, (1, 6)), (20, (6, 15)):
+            self.assertEqual(stats.median_interval(range(count, 0, -1)), interval)
+
     def test_an_absent_peer_gives_no_ratio(self):
         row = Comparison("x", [cpu.Rate(100, cpu.Cost(2, 1))], "etcd", [])
         cells = ["x", "100", "2.00 + 1.00", "etcd: not run", "", ""]

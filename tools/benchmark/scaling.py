@@ -10,7 +10,7 @@ from benchmark.deployment import Deployment, Load
 from benchmark.parsing import Sample
 from benchmark.processes import BenchmarkError, cpu_seconds, proc_bytes
 from benchmark.settings import Settings
-from benchmark.stats import alternate, number, ratios, summary
+from benchmark.stats import alternate, number, ratio_summary, summary
 
 REQUIRED_BYTES_PER_NAME = 600
 
@@ -30,8 +30,8 @@ def per_operation(settings: Settings) -> None:
 
         def row(name: str, rounds: int, measure: Callable[[Deployment], float]) -> None:
             samples = alternate(rounds, *(partial(measure, node) for node in nodes))
-            growth = ratios(samples[-1], samples[0])
-            rows.append([name, *map(summary, samples), summary(growth)])
+            growth = ratio_summary(samples[-1], samples[0])
+            rows.append([name, *map(summary, samples), growth])
 
         def cpu_row(name: str, load: Callable[[Deployment], Sample]) -> None:
             row(f"{name}, CPU µs", settings.rounds, partial(_cpu_us, load))

@@ -107,7 +107,7 @@ class SmokeTest(unittest.TestCase):
 
     def test_past(self) -> None:
         output = self.finish(self.start("--only=past"), 0)
-        for baseline in ("`past_mib = 0`", "a node's start", "a tenth"):
+        for baseline in ("`past_mib = 0`", "the same", "a node's start", "a tenth"):
             rows = re.findall(rf"{POSITIVE} \| {baseline}: {POSITIVE}", output)
             self.assertEqual(len(rows), 2, output)
 

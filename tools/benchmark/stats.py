@@ -30,6 +30,30 @@ def ratios(values: Sequence[float], baseline: Sequence[float]) -> list[float]:
     return [a / b for a, b in zip(values, baseline, strict=True)]
 
 
+def median_ratio(values: Sequence[float]) -> float:
+    """Takes the geometric mean of the two middle ratios.
+
+    Their arithmetic mean would be biased, because that of x and 1/x exceeds 1.
+    """
+    low, high = statistics.median_low(values), statistics.median_high(values)
+    return math.sqrt(low * high) if 0 < low < high else (low + high) / 2
+
+
+def median_interval(values: Sequence[float]) -> tuple[float, float] | None:
+    """Returns a 95% confidence interval of the median, if there are enough values.
+
+    This is the sign test's interval, which assumes no particular distribution.
+    """
+    ordered, count = sorted(values), len(values)
+    interval, ways = None, 0
+    for outside in range(count):
+        ways += math.comb(count, outside)
+        if 2 * ways / 2**count > 0.05:
+            break
+        interval = ordered[outside], ordered[-1 - outside]
+    return interval
+
+
 def number(value: float) -> str:
     """Formats three significant digits without an exponent."""
     if value == 0:
@@ -39,9 +63,16 @@ def number(value: float) -> str:
     return f"{rounded:,.{decimals}f}"
 
 
-def summary(values: Sequence[float]) -> str:
+def summary(
+    values: Sequence[float],
+    middle: Callable[[Sequence[float]], float] = statistics.median,
+) -> str:
     """Formats the median, followed by the range if there are several samples."""
-    median = number(statistics.median(values))
+    median = number(middle(values))
     if len(values) == 1:
         return median
     return f"{median} ({number(min(values))}–{number(max(values))})"
+
+
+def ratio_summary(values: Sequence[float], baseline: Sequence[float]) -> str:
+    return summary(ratios(values, baseline), median_ratio)

@@ -10,7 +10,7 @@ from benchmark import report
 from benchmark.actors import IN_FLIGHT
 from benchmark.deployment import App, Deployment
 from benchmark.settings import Settings
-from benchmark.stats import number
+from benchmark.stats import median_ratio, number
 
 
 def _median_delay(programs: list[App], skipping_next: bool) -> float:
@@ -51,7 +51,7 @@ def _one_actor(
             delays.append(_median_delay(programs, True))
         load = f"{in_flight} in flight"
         rows.append((f"Delay during writes, {load}, ms", statistics.median(delays)))
-        rows.append((f"Share of the write rate, {load}", statistics.median(ratios)))
+        rows.append((f"Share of the write rate, {load}", median_ratio(ratios)))
     watch(0)
     return rows
 

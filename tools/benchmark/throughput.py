@@ -2,7 +2,6 @@
 
 import contextlib
 import math
-import statistics
 from functools import partial
 
 from benchmark import parsing, report
@@ -11,7 +10,7 @@ from benchmark.peers import Etcd, Redis
 from benchmark.processes import BenchmarkError, run
 from benchmark.report import Comparison
 from benchmark.settings import Settings
-from benchmark.stats import alternate, fastest, ratios
+from benchmark.stats import alternate, fastest, median_ratio, ratios
 
 PIPELINES = [(4, 64), (16, 64), (4, 256), (16, 256)]
 # Requests in flight over all connections, and connections.
@@ -97,7 +96,7 @@ def calls(settings: Settings) -> list[Comparison]:
 
 def check_not_slower(rows: list[Comparison]) -> None:
     for row in rows:
-        ratio = statistics.median(ratios(row.values, row.baseline))
+        ratio = median_ratio(ratios(row.values, row.baseline))
         if ratio < RELEASE_RATIO_MIN:
             raise BenchmarkError(
                 f"{row.name} runs at {ratio:.2f} of the release's rate, "
