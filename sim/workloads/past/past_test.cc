@@ -39,6 +39,7 @@ TEST(PastWorldTest, KeepsReadsAndRestoresUnderFaults) {
                            "undo_kills_in_append",
                            "undo_kills_before_calls",
                            "undo_kills_in_calls",
+                           "undo_doubts_restored",
                            "undo_overwritten",
                            "undo_skipped"}) {
     EXPECT_GT(counts[name], 0U) << name;

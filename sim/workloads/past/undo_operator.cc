@@ -29,6 +29,7 @@ void UndoOperator::StartRun(Draws* draws) {
       host_->state().version() < registry::ForceRelease::kSince) {
     return;
   }
+  if (job_ != nullptr && !job_->doubtful_plan.empty()) TakeUpDoubts(draws);
   if (job_ == nullptr || job_->finished) {
     if (draws->Chance(600'000)) return;
     const bool reverts =
@@ -49,6 +50,17 @@ void UndoOperator::StartRun(Draws* draws) {
   counts_.resumes += !job_->undo_file.empty();
   job_->undo_file.resize(run_->intact_bytes());
   RunRound();
+}
+
+// The new job may restore each doubtful record once more.
+void UndoOperator::TakeUpDoubts(Draws* draws) {
+  const auto plan =
+      registry::DecodePlan(raft::Bytes(std::exchange(job_->doubtful_plan, {})));
+  if (!plan.ok()) return Fail("undo_follows_plan", plan.status().ToString());
+  job_ = std::make_shared<Job>(
+      Job{*plan, job_->options, job_->undo_file, job_->replaced});
+  job_->options.overwrite = draws->Chance(700'000);
+  for (const auto& [key, step] : plan->steps) job_->replaced.erase(key);
 }
 
 std::string UndoOperator::DrawPlan(Draws* draws) {
@@ -137,7 +149,10 @@ void UndoOperator::OnSaved(const registry::SaveRecord& save) {
   if (!IsRestore(host_->state(), save)) return;
   Job& job = *jobs_by_token_.at(save.token);
   const registry::PlanStep& step = job.plan.steps.at(save.key);
-  const bool written = !step.uncertain() && before.modified != step.modified;
+  const bool doubtful = job.plan.header.continues != 0;
+  const bool written =
+      doubtful || (!step.uncertain() && before.modified != step.modified);
+  counts_.doubts_restored += doubtful;
   ++counts_.restored;
   counts_.overwritten += written;
   host_->violations->Judged("undo_follows_plan");
@@ -182,6 +197,8 @@ void UndoOperator::CheckOutcomes() {
   }
   if (run_->failure().has_value()) return;
   job_->finished = true;
+  // The other seeds leave the doubts, and may revert a plan in that state.
+  if (host_->seed % 2 == 0) job_->doubtful_plan = run_->DoubtfulPlan();
   ++counts_.plans_finished;
   if (run_->outcomes().size() != job_->plan.steps.size()) {
     Fail("undo_follows_plan", "a run succeeds, but a key has no outcome");

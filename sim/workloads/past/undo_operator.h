@@ -1,5 +1,6 @@
 // UndoOperator restores the durable actors to past states with the product's
 // RecordUndo. It repeats each plan until a run ends, and reverts some plans.
+// It also applies the plans that runs write for their doubtful records.
 //   undo_saves_first  each replaced value is in the synced undo file, and stays
 //   undo_follows_plan a plan writes only its values, each at most once, spares
 //                     later writes unless it may overwrite, and reports truly
@@ -33,9 +34,10 @@ struct UndoCounts {
   uint64_t overwritten = 0;
   uint64_t skipped = 0;
   uint64_t doubtful = 0;
+  uint64_t doubts_restored = 0;
   RAREGISTRY_FIELDS(plans_finished, reverts, resumes, kills_in_append,
                     kills_before_calls, kills_in_calls, restored, overwritten,
-                    skipped, doubtful)
+                    skipped, doubtful, doubts_restored)
 };
 
 class UndoOperator : public RequestProgram {
@@ -58,9 +60,11 @@ class UndoOperator : public RequestProgram {
     std::string undo_file;
     std::map<std::string, std::string> replaced;  // according to the Raft log
     bool finished = false;
+    std::string doubtful_plan;  // of the run that finished the job
   };
 
   void StartRun(Draws* draws);
+  void TakeUpDoubts(Draws* draws);
   std::string DrawPlan(Draws* draws);
   void RunRound();
   void Send(std::vector<registry::CallBody> calls);
