@@ -10,6 +10,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/storage/archive/archive_view.h"
+#include "raft/storage/format/snapshot_format.h"
 #include "raft/storage/storage.h"
 #include "sim/disk/sim_disk.h"
 
@@ -47,7 +48,11 @@ class ArchiveTest : public ::testing::Test {
   void Snapshot() {
     auto writer = node_.snapshots->Create(
         {.last = {last_, Term(1)}, .origin = kSelf}, "");
-    ASSERT_TRUE(writer.value()->Append(std::string(state_bytes_, 's')).ok());
+    for (size_t left = state_bytes_; left > 0;) {
+      const size_t chunk = std::min<size_t>(left, kSnapshotChunkBytesMax);
+      ASSERT_TRUE(writer.value()->Append(std::string(chunk, 's')).ok());
+      left -= chunk;
+    }
     ASSERT_TRUE((*writer)->Finish().ok());
     ASSERT_TRUE(node_.snapshots->Retain(1).ok());
   }
@@ -305,8 +310,10 @@ TEST_F(ArchiveTest, WarnsOfEachFullDiskThatTakesALongPast) {
     Rounds(2, 15);
     Rounds(1);
     EXPECT_EQ(archive_->cut(), CoverageLimit::kNone);
+    auto file =
+        archive_->vfs()->Open("d/" + std::to_string(i), OpenMode::kCreate);
     disk_.set_capacity(disk_.bytes_used());
-    Write();
+    ASSERT_TRUE(file.value()->Preallocate(4096).ok());
     disk_.set_capacity(0);
     Tick();
     EXPECT_EQ(archive_->cut(), CoverageLimit::kFreeSpace);
