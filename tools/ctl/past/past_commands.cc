@@ -11,8 +11,8 @@ namespace raregistry::tools::registryctl {
 namespace {
 
 constexpr const Command* kPastSubcommands[] = {
-    &kPastRange,  &kPastVersions, &kPastKeys, &kPastExport,
-    &kPastBackup, &kPastPlan,     &kPastApply};
+    &kPastRange,  &kPastCopy,   &kPastVersions, &kPastKeys,
+    &kPastExport, &kPastBackup, &kPastPlan,     &kPastApply};
 
 constexpr Command kPastOverview = {
     .name = "past",
@@ -23,6 +23,7 @@ constexpr Command kPastOverview = {
     .notes = R"(
 Subcommands:
   past range               show which times and revisions can be read
+  past copy DIR            save a node's past to a new directory, before it expires
   past versions TYPE KEY   show each state of a record, with its time and writer
   past keys TYPE           list the keys that were written or deleted
   past export TYPE         print earlier records, or discarded messages
@@ -81,56 +82,58 @@ std::vector<CoverageRow> CoverageOf(const PastSource& source) {
   return rows;
 }
 
-void WriteCoverage(const PastSource& source, const std::string& limit,
-                   JsonWriter* json) {
+int RunPastRange(Invocation* ctl) {
+  PastSource source(ctl, /*has_point=*/false);
+  if (auto code = ParseOffline(ctl, 0, 0)) return *code;
+  if (auto code = source.Open()) return *code;
+  if (ctl->json()) {
+    PrintJsonObject(WriteCoverage, &source);
+  } else {
+    PrintCoverage(&source);
+  }
+  return kDone;
+}
+
+}  // namespace
+
+void WriteCoverage(PastSource* source, JsonWriter* json) {
   json->Key("ranges").BeginArray();
-  for (const CoverageRow& row : CoverageOf(source)) {
+  for (const CoverageRow& row : CoverageOf(*source)) {
     json->BeginObject().Key("status").Text(row.status);
     json->Key("first").Unsigned(row.first.value());
     json->Key("last").Unsigned(row.last.value());
     json->Key("first_unix_ms").Number(row.first_ms);
     json->Key("last_unix_ms").Number(row.last_ms).EndObject();
   }
-  json->EndArray().Key("limit").Text(limit).Key("problems").BeginArray();
-  for (const std::string& problem : source.reader().contents().problems) {
+  json->EndArray().Key("limit").Text(source->Limit().first);
+  json->Key("problems").BeginArray();
+  for (const std::string& problem : source->reader().contents().problems) {
     json->Text(problem);
   }
   json->EndArray();
 }
 
-int RunPastRange(Invocation* ctl) {
-  PastSource source(ctl, /*has_point=*/false);
-  if (auto code = ParseOffline(ctl, 0, 0)) return *code;
-  if (auto code = source.Open()) return *code;
-  const registry::PastContents& contents = source.reader().contents();
-  const auto [limit, explanation] = source.Limit();
-  if (ctl->json()) {
-    PrintJsonObject([&source, &word = limit](JsonWriter* json) {
-      WriteCoverage(source, word, json);
-    });
-    return kDone;
-  }
+void PrintCoverage(PastSource* source) {
   std::vector<std::vector<std::string>> table = {
       {"STATUS", "FIRST", "LAST", "FROM", "UNTIL"}};
-  for (const CoverageRow& row : CoverageOf(source)) {
+  for (const CoverageRow& row : CoverageOf(*source)) {
     table.push_back({row.status, absl::StrCat(row.first.value()),
                      absl::StrCat(row.last.value()),
                      LocalTimeText(row.first_ms), LocalTimeText(row.last_ms)});
   }
   PrintTable(table);
+  const auto [limit, explanation] = source->Limit();
   std::printf("limit: %s (%s)\n", limit.c_str(), explanation.c_str());
-  if (contents.ranges.size() > 1 || source.gap_end() != registry::Revision()) {
-    source.Say("another member may have this history without a gap");
+  const std::vector<registry::PastRange>& ranges = source->reader().ranges();
+  if (ranges.size() > 1 || source->gap_end() != registry::Revision()) {
+    source->Say("another member may have this history without a gap");
   }
-  if (contents.ranges.back().committed < contents.ranges.back().last) {
-    source.Say(
+  if (ranges.back().committed < ranges.back().last) {
+    source->Say(
         "the newest revisions need --uncommitted until the node notes that "
         "they are committed");
   }
-  return kDone;
 }
-
-}  // namespace
 
 const Command kPastRange = {
     .name = "past range",
@@ -158,9 +161,9 @@ int RunPast(Invocation* ctl) {
   }
   const Command* subcommand = FindSubcommand(rest->front());
   if (subcommand == nullptr) {
-    return overview.Usage(
-        "unknown subcommand " + Shown(rest->front()) +
-        "; expected range, versions, keys, export, backup, plan or apply");
+    return overview.Usage("unknown subcommand " + Shown(rest->front()) +
+                          "; expected range, copy, versions, keys, export, "
+                          "backup, plan or apply");
   }
   args.erase(args.end() - std::ssize(*rest));
   Invocation invocation(*subcommand, std::move(args));

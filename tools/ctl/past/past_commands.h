@@ -8,12 +8,18 @@
 namespace raregistry::tools::registryctl {
 
 extern const Command kPastRange;
+extern const Command kPastCopy;
 extern const Command kPastVersions;
 extern const Command kPastKeys;
 extern const Command kPastExport;
 extern const Command kPastBackup;
 extern const Command kPastPlan;
 extern const Command kPastApply;
+
+class PastSource;
+// The output of `past range`: its JSON fields, and its text.
+void WriteCoverage(PastSource* source, JsonWriter* json);
+void PrintCoverage(PastSource* source);
 
 // Invocation::Parse for a subcommand that does not contact the cluster.
 std::optional<int> ParseOffline(Invocation* ctl, size_t words_min,

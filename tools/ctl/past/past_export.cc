@@ -1,108 +1,27 @@
 // registryctl past: `export` and `backup`, which write an earlier state.
-#include <algorithm>
-#include <functional>
-#include <map>
-#include <span>
+#include <string>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "raft/storage/format/snapshot_format.h"
 #include "tools/ctl/backup_output.h"
 #include "tools/ctl/import/message_line.h"
+#include "tools/ctl/past/discarded_messages.h"
 #include "tools/ctl/past/past_commands.h"
-#include "tools/ctl/past/past_operation.h"
 #include "tools/ctl/past/past_source.h"
 #include "tools/ctl/target_file.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
 
-using registry::ActorMessage;
-
-// Collects the discarded messages that an import would not duplicate.
-class DiscardedMessages {
- public:
-  // The order of the IDs is the order of each queue.
-  using ByKey =
-      std::map<std::string, std::map<registry::ActorMessageId, ActorMessage>>;
-
-  DiscardedMessages(const registry::StateMachine* state, std::string type)
-      : state_(*state), type_(std::move(type)) {}
-
-  void Before(const raft::Entry& entry) {
-    named_.clear();
-    command_ = CommandThatMentions(entry, type_, state_);
-    if (!command_.has_value()) return;
-    const auto* resolve =
-        std::get_if<registry::ResolveMessages>(&command_->operation);
-    if (resolve == nullptr) return;
-    for (const auto& [key, id] : resolve->messages) {
-      if (const auto* found = Find(key, id)) named_.emplace_back(key, *found);
-    }
-  }
-
-  void After(const raft::Entry&, const registry::CommandReply& reply) {
-    if (!command_.has_value() || reply.error != registry::Error::kOk ||
-        state_.not_executed() != registry::NotExecuted::kNo) {
-      return;
-    }
-    for (const auto& [key, one] : named_) {
-      if (Find(key, one.id) == nullptr) by_key_[key][one.id] = one;
-    }
-    const registry::SaveRecord* save = SaveIn(*command_);
-    if (save != nullptr && save->registry == type_) {
-      using Kind = registry::OutgoingMessage::Kind;
-      for (const registry::OutgoingMessage& out : save->messages.outgoing) {
-        if (out.kind == Kind::kSend || !by_key_.contains(save->key)) continue;
-        std::erase_if(by_key_[save->key], [&out](const auto& one) {
-          return one.second.kind == ActorMessage::Kind::kTimer &&
-                 (out.kind == Kind::kCancelTimers ||
-                  one.second.source == out.timer);
-        });
-      }
-    }
-    const auto* batch =
-        std::get_if<registry::ImportMessages>(&command_->operation);
-    if (batch == nullptr || batch->registry != type_) return;
-    // An earlier attempt may have stored the beginning of the batch.
-    for (const auto& one : std::span(batch->messages).last(reply.removed)) {
-      OnImported(one);
-    }
-  }
-
-  const ByKey& by_key() const { return by_key_; }
-
- private:
-  const ActorMessage* Find(const std::string& key,
-                           registry::ActorMessageId id) const {
-    return state_.messages().Find(state_.TypeOf(type_), key, id);
-  }
-
-  void OnImported(const registry::ImportedMessage& copy) {
-    auto& messages = by_key_[copy.key];
-    const auto found = std::ranges::find_if(messages, [&](const auto& entry) {
-      const ActorMessage& one = entry.second;
-      if (one.kind != copy.kind) return false;
-      return one.kind == ActorMessage::Kind::kTimer
-                 ? one.source == copy.source
-                 : one.sent == copy.sent && one.method == copy.method &&
-                       one.request == copy.request;
-    });
-    if (found != messages.end()) messages.erase(found);
-  }
-
-  const registry::StateMachine& state_;
-  const std::string type_;
-  std::optional<registry::Command> command_;  // that is being applied
-  std::vector<std::pair<std::string, ActorMessage>> named_;  // by that command
-  ByKey by_key_;
-};
-
 // Returns an exit code if the file could not be opened or written.
 std::optional<int> CheckOutput(const Invocation& ctl, const TargetFile& target,
                                const absl::Status& status) {
   if (status.ok()) return std::nullopt;
   // main reports the errors of standard output.
-  if (target.is_standard_output()) return kNotPrinted;
+  if (target.is_standard_output() && !absl::IsResourceExhausted(status)) {
+    return kNotPrinted;
+  }
   return ctl.Refuse(std::string{status.message()});
 }
 
@@ -126,6 +45,29 @@ void AdviseOnImport(PastSource* source) {
       "twice, so export from a healthy running member");
 }
 
+// Writes to the target within the space that the source's node can spare.
+class PastOutput {
+ public:
+  PastOutput(PastSource* source, const std::string& path, TargetFile* target)
+      : room_(source->RoomFor(path)), target_(*target) {}
+
+  absl::Status Write(std::string_view bytes) {
+    // A few records must be readable even while the disk is nearly full.
+    constexpr uint64_t kAlwaysAllowedBytes = 1 << 20;
+    if (target_.bytes_written() + bytes.size() > kAlwaysAllowedBytes) {
+      absl::Status status =
+          room_.ok() ? room_->Check(bytes.size()) : room_.status();
+      if (!status.ok()) return status;
+    }
+    return target_.Write(bytes);
+  }
+  absl::Status Finish() { return target_.Finish(); }
+
+ private:
+  const absl::StatusOr<registry::NodeRoom> room_;
+  TargetFile& target_;
+};
+
 int RunPastExport(Invocation* ctl) {
   PastSource source(ctl);
   std::string prefix;
@@ -133,66 +75,64 @@ int RunPastExport(Invocation* ctl) {
   bool messages = false;
   Flags& flags = ctl->flags();
   flags.Text("prefix", &prefix, "PREFIX", "only keys that start with PREFIX");
+  flags.Text("out", &path, "FILE", "write to a file that only you can read");
   flags.Switch("messages", &messages,
                "print the messages discarded after the point, and no records");
-  flags.Text("out", &path, "FILE", "write to a file that only you can read");
+  const auto selected = [&](const std::string& key) {
+    return key.starts_with(prefix) &&
+           (ctl->words() == 1 || key == ctl->word(1));
+  };
+  DiscardedMessages discarded(ctl, &source, selected);
   if (auto code = ParseOffline(ctl, 1, 2)) return *code;
+  if (auto code = discarded.CheckFlags(messages)) return *code;
   if (auto code = source.RefuseAsOutput(path)) return *code;
   TargetFile target(path);
   if (auto code = CheckOutput(*ctl, target, target.trouble())) return *code;
   if (auto code = source.Load()) return *code;
   const std::string& type = ctl->word(0);
-  DiscardedMessages discarded(&source.state(), type);
-  if (messages) {
-    const registry::PastReader::Visitor visitor{
-        std::bind_front(&DiscardedMessages::Before, &discarded),
-        std::bind_front(&DiscardedMessages::After, &discarded)};
-    // The newest entries may import a message, or set a timer again.
-    const auto end = source.Newest(/*strict=*/true);
-    if (!end.ok()) return source.Fail(end.status());
-    if (auto code = source.Advance(*end, visitor)) return *code;
+  if (auto code =
+          messages ? discarded.Collect() : source.RequireRegistry(type)) {
+    return *code;
   }
-  if (discarded.by_key().empty()) {
-    if (auto code = source.RequireRegistry(type)) return *code;
-  }
+  PastOutput output(&source, path, &target);
   std::string lines = RegistryLine(source.state(), type) + "\n";
   absl::Status status;
   size_t count = 0;
   const auto print = [&](const std::string& line) {
+    if (!status.ok()) return;
     ++count;
     absl::StrAppend(&lines, line, "\n");
-    if (lines.size() > 1 << 20) status = target.Write(std::exchange(lines, ""));
+    if (lines.size() > 1 << 20) status = output.Write(std::exchange(lines, ""));
   };
-  const auto selected = [&](const std::string& key) {
-    return status.ok() && key.starts_with(prefix) &&
-           (ctl->words() == 1 || key == ctl->word(1));
-  };
-  for (const auto& [key, of_key] : discarded.by_key()) {
-    for (const auto& [id, message] : of_key) {
-      if (selected(key)) print(MessageLine(type, key, message));
-    }
+  for (const auto& [key, of_key] : discarded.selected()) {
+    for (const auto& [id, one] : of_key)
+      print(MessageLine(type, key, one.message));
   }
   const registry::Revision wanted = source.state().TypeOf(type);
   for (const auto& [name, record] : source.state().records().records()) {
     const auto& [created, key] = name;
-    if (messages || created != wanted || !selected(key)) continue;
+    if (messages || !status.ok()) break;
+    if (created != wanted || !selected(key)) continue;
     JsonWriter json;
     json.BeginObject().Key("registry").Text(type).Key("key").Text(key);
     print(json.Key("record").Text(record.value).EndObject().Take());
   }
-  if (status.ok()) status = target.Write(lines);
-  if (status.ok()) status = target.Finish();
+  if (status.ok()) status = output.Write(lines);
+  if (status.ok()) status = output.Finish();
   if (auto code = CheckOutput(*ctl, target, status)) return *code;
   source.Say(
       absl::StrCat(messages ? "messages" : "records", " exported: ", count));
-  if (messages) AdviseOnImport(&source);
+  if (messages) {
+    discarded.SayCounts();
+    AdviseOnImport(&source);
+  }
   return kDone;
 }
 
 // Requires that the state's snapshot has begun.
 absl::Status WritePastBackup(const raft::storage::SnapshotHeader& header,
                              registry::StateMachine* state,
-                             TargetFile* target) {
+                             PastOutput* target) {
   absl::Status status = target->Write(EncodeSnapshotHeader(header));
   raft::SnapshotPlace at = FirstChunk(header);
   for (bool more = true; more && status.ok();) {
@@ -231,7 +171,8 @@ int RunPastBackup(Invocation* ctl) {
       .configuration = past.members,
       .version = past.machine.version(),
       .taken = static_cast<uint64_t>(source.TimeOf(source.revision()) / 1000)};
-  const absl::Status status = WritePastBackup(header, &past.machine, &target);
+  PastOutput output(&source, path, &target);
+  const absl::Status status = WritePastBackup(header, &past.machine, &output);
   if (auto code = CheckOutput(*ctl, target, status)) return *code;
   PrintBackup(*ctl, path, header, target);
   return kDone;
@@ -249,10 +190,11 @@ const Command kPastExport = {
     .notes = R"(
 To restore records while the cluster serves, use `registryctl past plan`.
 
-With --messages, the command prints only the messages and timers that an operator
-discarded after the point. It omits timers that were set again or canceled, and
-messages that were already imported. Importing needs stopped hosts. Stop them
-before you export, so that no actor sets a timer in between.)",
+With --messages, the command prints only the messages and timers that registryctl
+discarded after the point. What other programs discarded or canceled is only counted,
+unless --program or --all-programs selects it. The command omits timers that were set
+again or canceled, and messages that were already imported. Importing needs stopped
+hosts. Stop them before you export, so that no actor sets a timer in between.)",
     .run = RunPastExport};
 
 const Command kPastBackup = {

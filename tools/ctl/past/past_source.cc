@@ -1,5 +1,8 @@
 #include "tools/ctl/past/past_source.h"
 
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -9,6 +12,7 @@
 #include "absl/time/clock.h"
 #include "raft/storage/archive/archive_view.h"
 #include "raft/storage/format/identity.h"
+#include "registry/past/past_copier.h"
 #include "registry/ports/trace.h"
 #include "tools/common/clock_time.h"
 #include "tools/ctl/past/recorded_past.h"
@@ -22,6 +26,37 @@ using registry::Revision;
 // The longest time between two observations of a running node.
 constexpr int64_t kPauseMs = 2 * raft::storage::kMarkInterval.value() / 1000;
 constexpr int kMarkPollMs = 100;
+
+namespace {
+
+// Some file systems report no size.
+uint64_t FreeBytesOf(const std::string& path) {
+  struct statvfs disk {};
+  const bool known = statvfs(path.c_str(), &disk) == 0 && disk.f_blocks > 0;
+  return known ? uint64_t{disk.f_bavail} * disk.f_frsize : UINT64_MAX;
+}
+
+// See NodeRoom::FreeBytes. Subvolumes, datasets and overlays share a disk under
+// different device numbers, but they report the same free space.
+uint64_t SharedFreeBytes(const std::string& data_dir,
+                         const std::string& output) {
+  constexpr uint64_t kSameWithinBytes = 4 << 20;
+  struct stat node {};
+  struct stat target {};
+  if (stat(data_dir.c_str(), &node) != 0 ||
+      stat(output.c_str(), &target) != 0 ||
+      !(S_ISREG(target.st_mode) || S_ISDIR(target.st_mode))) {
+    return UINT64_MAX;
+  }
+  const uint64_t free = FreeBytesOf(data_dir);
+  if (node.st_dev == target.st_dev) return free;
+  const uint64_t other = FreeBytesOf(output);
+  const bool same =
+      std::max(free, other) - std::min(free, other) < kSameWithinBytes;
+  return same ? free : UINT64_MAX;
+}
+
+}  // namespace
 
 PastSource::PastSource(Invocation* ctl, bool has_point) : ctl_(*ctl) {
   Flags& flags = ctl->flags();
@@ -61,7 +96,8 @@ absl::StatusOr<PastReader> PastSource::OpenReader() {
   const auto type = std::filesystem::status(from_, error).type();
   if (error) return absl::InvalidArgumentError(from_ + ": " + error.message());
   if (type == std::filesystem::file_type::directory) {
-    return PastReader::OpenDirectory(&vfs_, from_, show);
+    if (absl::Status status = CheckDirectory(); !status.ok()) return status;
+    return PastReader::OpenDirectory(&unpinned_, from_, show);
   }
   absl::Status foreign = absl::InvalidArgumentError(
       from_ +
@@ -83,6 +119,36 @@ absl::StatusOr<PastReader> PastSource::OpenReader() {
   status = ReadWhole(file->get(), &bytes);
   if (!status.ok()) return status;
   return ReadRecordedPast(bytes, show);
+}
+
+bool PastSource::IsCopy() const {
+  return vfs_.Identify(from_ + "/" + registry::kPastCopyNote).ok();
+}
+
+absl::Status PastSource::CheckDirectory() {
+  absl::Status status = raft::storage::ReadIdentity(&vfs_, from_).status();
+  if (!absl::IsNotFound(status)) return status;
+  return absl::InvalidArgumentError(
+      from_ + (IsCopy() ? " is a copy that did not finish; delete it, and run "
+                          "`registryctl past copy` again"
+                        : " is not a data directory: it has no identity file"));
+}
+
+std::optional<int> PastSource::RequireDirectory() {
+  if (from_.empty()) return ctl_.Usage("--from is missing");
+  const absl::Status status = CheckDirectory();
+  if (!status.ok()) return Fail(status);
+  return std::nullopt;
+}
+
+void PastSource::OpenCopy(std::string path, PastReader reader) {
+  from_ = std::move(path);
+  reader_ = std::move(reader);
+  for (const std::string& problem : reader_->contents().problems) {
+    Say("warning: " + problem);
+  }
+  InspectEnd();
+  progress_.Clear();
 }
 
 std::optional<int> PastSource::Open() {
@@ -122,6 +188,7 @@ void PastSource::InspectEnd() {
        !running && file != end; file.increment(error)) {
     running = file->last_write_time(error) >= recent;
   }
+  running = running && !IsCopy();
   if (running) polls_left_ = kPauseMs / kMarkPollMs;
   int beyond = 0;
   for (const Mark& mark : contents.marks) {
@@ -308,6 +375,19 @@ std::optional<int> PastSource::RefuseAsOutput(const std::string& path) const {
   return std::nullopt;
 }
 
+absl::StatusOr<registry::NodeRoom> PastSource::RoomFor(
+    const std::string& path) {
+  if (kind_ != Kind::kDirectory || IsCopy()) return registry::NodeRoom();
+  std::string output = path == "-" ? "/dev/stdout" : path;
+  if (!vfs_.Identify(output).ok()) {
+    std::error_code error;
+    output = std::filesystem::absolute(output, error).parent_path();
+  }
+  return registry::NodeRoom::Of(&vfs_, from_, [data_dir = from_, output] {
+    return SharedFreeBytes(data_dir, output);
+  });
+}
+
 std::optional<int> PastSource::RequireRegistry(const std::string& name) {
   if (state().CreatedOf(name).has_value()) return std::nullopt;
   return Fail(absl::OutOfRangeError(absl::StrCat(
@@ -327,9 +407,13 @@ std::pair<std::string, std::string> PastSource::Limit() {
     case CoverageLimit::kAge:
       return {"past_hours", "the node deleted files that were too old"};
     case CoverageLimit::kBytes:
-      return {"past_mib", "the node deleted files that did not fit"};
+      return {"past_mib",
+              "the node deleted files that did not fit into past_mib, whose "
+              "default is 256 MiB plus three times the largest kept snapshot"};
     case CoverageLimit::kSnapshotSize:
-      return {"snapshot_size", "one snapshot alone exceeds past_mib"};
+      return {"snapshot_size",
+              "one snapshot alone exceeded past_mib; raise that setting, or "
+              "remove it so that the limit follows the snapshots"};
     case CoverageLimit::kFreeSpace:
       return {"free_space", "the node deleted files to free disk space"};
     case CoverageLimit::kDisabled:
@@ -357,9 +441,9 @@ int PastSource::Fail(const absl::Status& status) {
   if (!absl::IsNotFound(status) || !reader_) return ctl_.Refuse(why);
   return ctl_.Report(registry::Error::kNotFound,
                      why +
-                         "; this history expired during the read; copy another "
-                         "member's directory with `cp -a` and read the copy, "
-                         "or raise past_mib to keep more");
+                         "; this history expired during the read; save another "
+                         "member's past with `registryctl past copy` and read "
+                         "the copy, or set a higher past_mib to keep more");
 }
 
 }  // namespace raregistry::tools::registryctl

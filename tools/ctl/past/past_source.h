@@ -12,7 +12,9 @@
 #include "absl/status/statusor.h"
 #include "absl/time/time.h"
 #include "net/server/posix_vfs.h"
+#include "registry/past/node_room.h"
 #include "registry/past/past_reader.h"
+#include "registry/past/unpinned_view.h"
 #include "tools/ctl/progress.h"
 #include "tools/ctl/registryctl_command.h"
 
@@ -38,6 +40,12 @@ class PastSource {
   std::optional<int> Advance(registry::Revision through,
                              const registry::PastReader::Visitor& visitor);
 
+  // For `past copy`: fails unless --from is a data directory or a copy of one.
+  std::optional<int> RequireDirectory();
+  // Makes the copy at `path`, which `reader` has read, the source.
+  void OpenCopy(std::string path, registry::PastReader reader);
+  const std::string& from() const { return from_; }
+
   bool point_given() const { return at_ || ago_ || revision_; }
   // A revision that includes every change up to `time`.
   absl::StatusOr<registry::Revision> RevisionThrough(absl::Time time);
@@ -55,6 +63,8 @@ class PastSource {
   std::string Describe(registry::Revision revision) const;
   // Fails if writing to `path` would replace the source or one of its files.
   std::optional<int> RefuseAsOutput(const std::string& path) const;
+  // The limit for output to `path`. "-" is standard output.
+  absl::StatusOr<registry::NodeRoom> RoomFor(const std::string& path);
   // Fails unless the state has this registry.
   std::optional<int> RequireRegistry(const std::string& name);
   void Say(const std::string& text);  // on standard error
@@ -68,6 +78,8 @@ class PastSource {
 
  private:
   absl::StatusOr<registry::PastReader> OpenReader();
+  bool IsCopy() const;
+  absl::Status CheckDirectory();
   void IndexTimes();
   void InspectEnd();
   // Gives a running node a moment to prove `revision`, and to note `unix_ms`.
@@ -90,6 +102,7 @@ class PastSource {
     kRecording
   } kind_ = Kind::kDirectory;
   net::PosixVfs vfs_;
+  registry::UnpinnedView unpinned_{&vfs_};
   Progress progress_;
   std::optional<registry::PastReader> reader_;
   std::vector<std::pair<registry::Revision, int64_t>> times_;  // ascending

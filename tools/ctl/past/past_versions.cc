@@ -11,8 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "absl/time/clock.h"
-#include "tools/common/clock_time.h"
+#include "tools/ctl/past/change_filters.h"
 #include "tools/ctl/past/past_commands.h"
 #include "tools/ctl/past/past_operation.h"
 #include "tools/ctl/past/past_source.h"
@@ -32,18 +31,6 @@ struct RecordVersion {
   std::span<const registry::SavedCall> calls;
 };
 
-std::string AccountOf(const PastSource& source, const RecordVersion& version) {
-  const registry::Accounts& accounts = source.state().accounts();
-  const auto owner = accounts.OwnerOf(version.by);
-  return owner ? accounts.at(*owner).name : "";
-}
-
-registry::ProgramIdentity ProgramOf(const PastSource& source,
-                                    registry::SessionId session) {
-  const auto* identity = source.state().FindIdentity(session);
-  return identity == nullptr ? registry::ProgramIdentity() : *identity;
-}
-
 // Finds the changes of the records that the words TYPE [KEY] select. It looks
 // at the state, because a command may be a patch, a retry, or refused.
 class VersionWalk {
@@ -51,17 +38,17 @@ class VersionWalk {
   using Visit = std::function<void(const RecordVersion&)>;
 
   VersionWalk(Invocation* ctl, PastSource* source)
-      : ctl_(*ctl), source_(*source) {
-    ctl->flags().Add(
-        "until", std::bind_front(&VersionWalk::SetUntil, this), "END",
-        "stop at this time, age or revision (default: the newest)");
-  }
+      : ctl_(*ctl),
+        source_(*source),
+        until_(ctl,
+               "stop at this time, age or revision (default: the newest)") {}
 
   std::optional<int> Run(const Visit& visit) {
     if (auto code = source_.point_given() ? source_.Load() : source_.Open()) {
       return code;
     }
-    const absl::StatusOr<Revision> until = End();
+    const absl::StatusOr<Revision> until =
+        until_.given() ? until_.In(&source_) : source_.Newest();
     if (!until.ok()) return source_.Fail(until.status());
     const Revision end = *until;
     const auto& ranges = source_.reader().ranges();
@@ -79,29 +66,6 @@ class VersionWalk {
   std::unordered_set<std::string>& listed() { return listed_; }
 
  private:
-  absl::StatusOr<Revision> End() {
-    if (until_time_.has_value()) return source_.RevisionThrough(*until_time_);
-    return until_.has_value() ? *until_ : source_.Newest();
-  }
-
-  absl::Status SetUntil(std::string_view text) {
-    if (const auto number = ParseInteger(text); number.value_or(-1) >= 0) {
-      until_ = Revision(static_cast<uint64_t>(*number));
-    } else if (const auto age = ParseDuration(text); age.ok()) {
-      until_time_ = absl::Now() - absl::Microseconds(age->value());
-    } else {
-      const absl::StatusOr<absl::Time> time = ParseClockTime(text);
-      if (!ClockTime::Parse(text).ok()) {
-        return absl::InvalidArgumentError(
-            absl::StrCat(time.status().message(),
-                         "; or give an age such as 30min, or a revision"));
-      }
-      if (!time.ok()) return time.status();
-      until_time_ = *time;
-    }
-    return absl::OkStatus();
-  }
-
   std::optional<int> WalkAll(Revision end, const Visit& visit) {
     const auto& ranges = source_.reader().ranges();
     for (size_t i = 0;; ++i) {
@@ -169,8 +133,7 @@ class VersionWalk {
 
   const Invocation& ctl_;
   PastSource& source_;
-  std::optional<Revision> until_;
-  std::optional<absl::Time> until_time_;
+  UntilFlag until_;
   std::unordered_set<std::string> listed_;
   std::optional<registry::Command> command_;  // that is being applied
   std::optional<RecordVersion> pending_;      // what the entry may change
@@ -180,14 +143,14 @@ class VersionWalk {
 
 void WriteSession(const PastSource& source, registry::SessionId session,
                   JsonWriter* json) {
-  const registry::ProgramIdentity identity = ProgramOf(source, session);
+  const registry::ProgramIdentity identity = ProgramOf(source.state(), session);
   json->Key("session").Unsigned(session.value());
   json->Key("program").Text(identity.program);
   json->Key("machine").Text(identity.machine);
 }
 
 std::string SessionText(const PastSource& source, registry::SessionId session) {
-  const registry::ProgramIdentity identity = ProgramOf(source, session);
+  const registry::ProgramIdentity identity = ProgramOf(source.state(), session);
   if (identity.empty()) return absl::StrCat("session ", session.value());
   return Shown(identity.program + " on " + identity.machine);
 }
@@ -208,7 +171,7 @@ void PrintVersion(const PastSource& source, const RecordVersion& version,
       json->Key("change").Text(change);
       if (record != nullptr) json->Key("record").Text(record->value);
       if (version.initial) return;
-      json->Key("account").Text(AccountOf(source, version));
+      json->Key("account").Text(AccountOf(source.state(), version.by));
       WriteSession(source, version.session, json);
       json->Key("callers").BeginArray();
       for (const registry::SavedCall& call : version.calls) {
@@ -223,7 +186,7 @@ void PrintVersion(const PastSource& source, const RecordVersion& version,
   if (record != nullptr) absl::PrintF("  %s", ShownValue(record->value));
   if (!version.initial) {
     absl::PrintF("  by %s as %s", SessionText(source, version.session),
-                 Shown(AccountOf(source, version)));
+                 Shown(AccountOf(source.state(), version.by)));
   }
   std::set<std::string> callers;
   for (const registry::SavedCall& call : version.calls) {
@@ -259,30 +222,19 @@ std::string KeyLine(const std::string& key) {
 int RunPastKeys(Invocation* ctl) {
   PastSource source(ctl);
   VersionWalk walk(ctl, &source);
+  WriterFilter writer(
+      ctl, "changes",
+      "only changes written by this program (an actor's host, not its caller)");
   std::string prefix;
-  std::optional<std::string> program;
-  std::optional<std::string> machine;
-  std::optional<std::string> account;
   bool deleted = false;
   Flags& flags = ctl->flags();
   flags.Text("prefix", &prefix, "PREFIX", "only keys that start with PREFIX");
-  flags.Text("program", &program, "NAME",
-             "only changes written by this program (an actor's host, not its "
-             "caller); `app` also matches `app[1234]`");
-  flags.Text("machine", &machine, "NAME", "only changes from this machine");
-  flags.Text("account", &account, "NAME", "only changes by this account");
   flags.Switch("deleted", &deleted, "only deletions");
   if (auto code = ParseOffline(ctl, 1, 1)) return *code;
   const std::optional<int> code = walk.Run([&](const RecordVersion& version) {
-    const registry::ProgramIdentity by =
-        program || machine ? ProgramOf(source, version.session)
-                           : registry::ProgramIdentity();
     if (version.key.starts_with(prefix) &&
         (!deleted || version.record == nullptr) &&
-        (!program || by.program == program ||
-         by.program.starts_with(*program + "[")) &&
-        (!machine || by.machine == machine) &&
-        (!account || AccountOf(source, version) == account)) {
+        writer.Matches(source.state(), version.session, version.by)) {
       walk.listed().insert(version.key);
     }
   });

@@ -112,8 +112,72 @@ TEST_F(PastTest, ExportsEachDiscardedMessageOnce) {
   Expect(line, "messages exported: 0");
   EXPECT_EQ(Sh(line + " 2>&1").find("out of date"), std::string::npos);
   const std::string copy = "past export t --messages --from=c --revision=0";
-  Expect("cp -a n1 c; " + copy + " --uncommitted", "out of date");
+  Expect("past copy c --from=n1; " + copy, "out of date");
   Expect("rm -r c/past; " + copy, "not known to be committed", 1);
+}
+
+TEST_F(PastTest, ExportsOnlyTheDiscardsOfRegistryctlByDefault) {
+  Sh(R"(registryctl create t --kind=unique
+        registryctl create t.hosts --kind=duplicate
+        for key in early late app unnamed both; do
+          registryctl send t $key pay
+        done
+        RAREGISTRY_MACHINE=m registryctl messages discard t early)");
+  const std::string early = Number("registryctl registries", "revision");
+  const auto place = [this](const std::string& key) {
+    const std::string id = Sh("registryctl messages list t " + key +
+                              R"( --output=json | grep -oP '"id":"?\K\d+')");
+    return registry::MessagePlace{key,
+                                  registry::ActorMessageId(std::stoull(id))};
+  };
+  const auto cancel = [this](const char* program, registry::MessagePlace one) {
+    net::BlockingClient client({.client = {.endpoints = cluster_->endpoints(),
+                                           .identity = {.program = program}}});
+    EXPECT_EQ(client.Do(registry::ResolveMessages{"t", {one}, true}).error,
+              registry::Error::kOk);
+  };
+  const registry::MessagePlace both = place("both");
+  Sh("for key in late both; do registryctl messages discard t $key; done");
+  cancel("bank[1]", place("app"));
+  cancel("bank[2]", both);
+  cancel("", place("unnamed"));
+  const std::string line = "past export t --messages --from=n1 --revision=0 ";
+  const auto keys = [&](const std::string& flags) {
+    return Sh(line + flags + R"( | grep -oP '"key":"\K\w+' | xargs)");
+  };
+  EXPECT_EQ(keys(""), "early late\n");
+  Expect(line, "not exported: 3\n  1 by HTTP clients");
+  Expect(line, "  2 by bank\napplications cancel messages on purpose");
+  EXPECT_EQ(keys("--all-programs"), "app both early late unnamed\n");
+  EXPECT_EQ(keys("--program=bank"), "app\n");
+  EXPECT_EQ(keys("--program="), "unnamed\n");
+  EXPECT_EQ(keys("--machine=m"), "early\n");
+  EXPECT_EQ(keys("--account=anonymous --prefix=l"), "late\n");
+  EXPECT_EQ(keys("--account=other"), "\n");
+  EXPECT_EQ(keys("--until=" + early), "early\n");
+  Expect(line + "--machine=m", "1 by registryctl, which the filters exclude");
+  Sh(line + "--out=m; registryctl import m --force");
+  EXPECT_EQ(keys("--until=" + early), "\n");
+  Expect(line + "--program=a --all-programs", "only one of", 2);
+  Expect("past export t --from=n1 --revision=1 --until=2", "need --messages",
+         2);
+}
+
+TEST_F(PastTest, ACopyIsPrivateAndReadableButNoNode) {
+  Sh("registryctl create t --kind=unique; registryctl records put t a one");
+  Expect("umask 0; past copy c --from=n1 --output=json",
+         R"("expired":"nothing")");
+  EXPECT_EQ(Sh("find c -perm /077"), "");
+  EXPECT_EQ(Sh("past keys t --from=c 2>&1 | grep -c -e ^a$ -e warning"), "1\n");
+  Expect("mkdir d; past copy d/ --from=c", "\ncommitted ");
+  Expect("past copy c --from=n1", "c is not empty", 2);
+  Expect("past copy n1/c --from=n1", "belongs to --from", 2);
+  Expect("past copy no/c --from=n1", "No such file", 2);
+  Expect("past copy e --from=c/identity", "not a data directory", 2);
+  Expect("ulimit -f 1; past copy e --from=n1", "too large; nothing was saved",
+         2);
+  Sh("test ! -e e; test ! -e n1/c");
+  Expect("rm d/identity; past range --from=d", "did not finish", 2);
 }
 
 TEST_F(PastTest, ACorruptEndIsAGap) {
@@ -122,6 +186,7 @@ TEST_F(PastTest, ACorruptEndIsAGap) {
   Sh("cp -a n1 c; LC_ALL=C sed -i s/Victim/victim/ c/wal/*.wal");
   Expect("past keys t --from=c", "ends in a gap", 1);
   Expect("past range --from=c", "\ngap ");
+  Expect("past copy d --from=c", "\ngap ");
 }
 
 TEST_F(PastTest, ExpiryDuringAReadGivesAdvice) {
@@ -132,10 +197,10 @@ TEST_F(PastTest, ExpiryDuringAReadGivesAdvice) {
             done
             printf '{"registry":"t","key":"%s","record":"%060000d"}\n' $(seq 600) |
               registryctl import -
-            past keys t --from=n1 >keys; cp -a n1/ c || test -d c/wal
+            past copy c --from=n1
             { past versions t a --from=c --output=json || echo "code $?"; } |
               { head -c1; rm c/wal/*; cat; } | tail -n2)sh",
-         "raise past_mib to keep more\"}\ncode 1");
+         "a higher past_mib to keep more\"}\ncode 1");
 }
 
 TEST_F(PastTest, AcceptsTimesAsPeopleTypeThem) {
@@ -187,7 +252,7 @@ TEST_F(PastTest, EverySubcommandHasHelpAndCompletion) {
                     test $(wc -L <help) -le 100
                     grep -c "^Usage: registryctl past $word" help
                   done)"),
-            "1\n1\n1\n1\n1\n1\n1\n");
+            "1\n1\n1\n1\n1\n1\n1\n1\n");
   Expect("registryctl completion words past keys --", "--program\n");
   Expect("registryctl --output=json past --from n1 range", "\"limit\"");
 }
