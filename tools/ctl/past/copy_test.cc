@@ -66,7 +66,8 @@ struct BusyNode {
   }
   void Tick() {
     now = now + kMarkInterval;
-    archive->Observe({now, now.value() / 1000, {last, Term(1)}, true});
+    archive->Observe(
+        {now, (now - Time()).value() / 1000, {last, Term(1)}, true});
     while (archive->Step().value()) continue;
   }
   // Each round appends, takes a snapshot, and releases the log.
@@ -116,7 +117,7 @@ struct BusyNode {
   void ExpectWhole(Index first_max, Index last_min) {
     const PastReader reader = Read("c");
     EXPECT_EQ(reader.contents().problems, std::vector<std::string>());
-    ASSERT_EQ(reader.ranges().size(), 1);
+    ASSERT_EQ(reader.ranges().size(), 1u);
     const registry::PastRange& range = reader.ranges().front();
     EXPECT_LE(range.first, first_max);
     EXPECT_GE(range.last, last_min);
@@ -218,7 +219,7 @@ TEST(PastCopyTest, CutsOffAHalfWrittenRecordButKeepsCorruption) {
       return absl::OkStatus();
     });
     ASSERT_TRUE(busy.Copy().ok());
-    EXPECT_EQ(busy.Read("c").contents().problems.size(), reads == 2) << step;
+    EXPECT_EQ(busy.Read("c").contents().problems.empty(), reads < 2) << step;
     if (reads == 2) break;
     ASSERT_TRUE(busy.acted);
   }

@@ -11,8 +11,8 @@ namespace raregistry::tools::registryctl {
 namespace {
 
 constexpr const Command* kPastSubcommands[] = {
-    &kPastRange,  &kPastCopy,   &kPastVersions, &kPastKeys,
-    &kPastExport, &kPastBackup, &kPastPlan,     &kPastApply};
+    &kPastRange,  &kPastCopy, &kPastVersions, &kPastKeys, &kPastExport,
+    &kPastBackup, &kPastPlan, &kPastShow,     &kPastApply};
 
 constexpr Command kPastOverview = {
     .name = "past",
@@ -29,14 +29,15 @@ Subcommands:
   past export TYPE         print earlier records, or discarded messages
   past backup FILE         write a backup of an earlier state
   past plan TYPE ... PLAN  write the file PLAN, which lists the records to restore
+  past show FILE           print a plan or an undo file with its values
   past apply PLAN          restore them while the cluster serves
 
 TYPE is an actor type, or another registry that contains records. In `plan`,
 select the records with a KEY, --prefix, --keys or --all.
 
-All but `apply` read the files at --from, whose node may be running. They need
-as much memory as the node's state. Run `registryctl past SUBCOMMAND --help`
-for details.)"};
+All but `show` and `apply` read the files at --from, whose node may be running.
+Except for `range` and `copy`, they need as much memory as the node's state. Run
+`registryctl past SUBCOMMAND --help` for details.)"};
 
 std::string WordOf(const Command& subcommand) {
   return std::string(subcommand.name.substr(kPastOverview.name.size() + 1));
@@ -163,7 +164,7 @@ int RunPast(Invocation* ctl) {
   if (subcommand == nullptr) {
     return overview.Usage("unknown subcommand " + Shown(rest->front()) +
                           "; expected range, copy, versions, keys, export, "
-                          "backup, plan or apply");
+                          "backup, plan, show or apply");
   }
   args.erase(args.end() - std::ssize(*rest));
   Invocation invocation(*subcommand, std::move(args));

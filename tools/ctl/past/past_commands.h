@@ -14,6 +14,7 @@ extern const Command kPastKeys;
 extern const Command kPastExport;
 extern const Command kPastBackup;
 extern const Command kPastPlan;
+extern const Command kPastShow;
 extern const Command kPastApply;
 
 class PastSource;

@@ -252,7 +252,7 @@ TEST_F(PastTest, EverySubcommandHasHelpAndCompletion) {
                     test $(wc -L <help) -le 100
                     grep -c "^Usage: registryctl past $word" help
                   done)"),
-            "1\n1\n1\n1\n1\n1\n1\n1\n");
+            "1\n1\n1\n1\n1\n1\n1\n1\n1\n");
   Expect("registryctl completion words past keys --", "--program\n");
   Expect("registryctl --output=json past --from n1 range", "\"limit\"");
 }
