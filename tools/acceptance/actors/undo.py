@@ -273,7 +273,7 @@ class Trial:
         point = f"--revision={self._discard_messages()}"
 
         def export() -> list[str]:
-            flags = "--messages", point, self._source(node)
+            flags = "--messages", "--program=operator", point, self._source(node)
             path.write_text(text := bank.ctl("past", "export", "rooms", *flags))
             lines = map(json.loads, text.splitlines())
             return sorted(line["key"] for line in lines if "key" in line)
