@@ -22,7 +22,7 @@ from benchmark.stats import alternate, median_interval, number, ratios
 ARCHIVE_MIB = 256  # what a node keeps by default if its state is small
 # The disk's tail latency drifts within seconds, so the clusters alternate often.
 WRITES_PER_SAMPLE = 2_048
-LATENCY_SECONDS_PER_ROUND = 30
+LATENCY_SECONDS_PER_ROUND = 40  # including the time to fill the archive
 QUIET_SECONDS = 1
 EVENTS = ("Archived", "Packed", "Expired")
 NO_PAST = "past_mib = 0"
@@ -149,19 +149,16 @@ def retention(settings: Settings) -> list[Comparison]:
 
 def latency(settings: Settings) -> list[Comparison]:
     seconds = 0 if settings.smoke else LATENCY_SECONDS_PER_ROUND * settings.rounds
+    deadline = time.monotonic() + seconds
     with contextlib.ExitStack() as stack:
         trial = _Trial(stack, settings)
-        deadline = time.monotonic() + seconds
         while True:
             # Two rounds use each order once.
             trial.measure(2, [partial(_p99, cluster) for cluster in trial.clusters])
             if time.monotonic() >= deadline:
                 break
-    return trial.results(
-        "p99 of one client's registrations, µs",
-        f"A sample has {WRITES_PER_SAMPLE:,} writes, and the clusters take turns for "
-        f"{seconds} s.",
-    )
+    name = "p99 of one client's registrations, µs"
+    return trial.results(name, f"A sample has {WRITES_PER_SAMPLE:,} writes.")
 
 
 def _grow_log(cluster: Deployment, caller: App, entries: int) -> pathlib.Path:
