@@ -47,7 +47,7 @@ TEST(PastWorldTest, KeepsReadsAndRestoresUnderFaults) {
 }
 
 TEST(PastWorldTest, FollowsTheStateAndDoubtsTheClockAsANodeDoes) {
-  uint64_t jumps = 0;
+  std::map<std::string, uint64_t> counts;
   for (uint64_t seed = 1; seed <= 6; ++seed) {
     Scenario scenario = DrawWorld("past", {.seed = seed});
     for (WorkloadSpec& spec : scenario.workloads) {
@@ -58,11 +58,12 @@ TEST(PastWorldTest, FollowsTheStateAndDoubtsTheClockAsANodeDoes) {
     for (const Violation& violation : result.violations) {
       ADD_FAILURE() << "seed " << seed << ": " << violation.text;
     }
-    for (const auto& [name, count] : result.counts) {
-      if (name == "archive_clock_jumps") jumps += count;
-    }
+    for (const auto& [name, count] : result.faults) counts[name] += count;
+    for (const auto& [name, count] : result.counts) counts[name] += count;
   }
-  EXPECT_GT(jumps, 0U);
+  for (const char* name : {"archive_clock_jumps", "archive_expired_by_age"}) {
+    EXPECT_GT(counts[name], 0U) << name;
+  }
 }
 
 }  // namespace
