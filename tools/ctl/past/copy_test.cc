@@ -199,7 +199,8 @@ TEST(PastCopyTest, EndsIfTheNodeIsAlwaysFaster) {
     busy.Rounds(3);
     return absl::OkStatus();
   };
-  EXPECT_EQ(busy.Copy().value().loss, Loss::kGap);
+  EXPECT_TRUE(absl::IsDataLoss(busy.Copy().status()));
+  EXPECT_EQ(busy.FilesOfCopy(), 0);
 }
 
 TEST(PastCopyTest, CutsOffAHalfWrittenRecordButKeepsCorruption) {
@@ -208,7 +209,7 @@ TEST(PastCopyTest, CutsOffAHalfWrittenRecordButKeepsCorruption) {
     busy.Append(3);
     busy.Tick();
     busy.Append(1);
-    const std::string path = "d/wal/000000000002.wal";
+    const std::string path = "d/wal/000000000001.wal";
     const std::string bytes = *busy.disk.Peek(path);
     const size_t at = bytes.find_last_not_of('\0');
     busy.disk.Poke(path, at, std::string(1, '\0'));
@@ -277,6 +278,8 @@ TEST(PastCopyTest, LeavesTheNodeItsSpace) {
             std::string::npos);
   EXPECT_EQ(busy.FilesOfCopy(), 0);
   capacity += 100'000;
+  busy.options.to = "e";
+  ASSERT_TRUE(busy.disk.MakeDir("e").ok());
   EXPECT_TRUE(busy.Copy().ok());
 }
 
@@ -294,7 +297,7 @@ TEST(PastCopyTest, ACopyIsNeitherOverwrittenNorStarted) {
 TEST(UnpinnedViewTest, AnOpenFileFollowsTheNodeAndHoldsNoSpace) {
   BusyNode busy(0);
   busy.Append(10);
-  const std::string path = "d/wal/000000000002.wal";
+  const std::string path = "d/wal/000000000001.wal";
   const std::string original = *busy.disk.Peek(path);
   registry::UnpinnedView view(&busy.disk);
   const auto file = view.Open(path, OpenMode::kRead).value();
@@ -308,13 +311,13 @@ TEST(UnpinnedViewTest, AnOpenFileFollowsTheNodeAndHoldsNoSpace) {
   const std::string packed =
       PackedHeader(original.size()) + PackZeros(original);
   ASSERT_TRUE(
-      ReplaceFile(&busy.disk, "d/wal", "000000000002.wal.old", packed).ok());
+      ReplaceFile(&busy.disk, "d/wal", "000000000001.wal.old", packed).ok());
   EXPECT_TRUE(read() == original.substr(4096));
   const uint64_t used = busy.disk.bytes_used();
   ASSERT_TRUE(busy.disk.Remove(path + ".old").ok());
   ASSERT_TRUE(busy.disk.SyncDir("d/wal").ok());
   EXPECT_EQ(busy.disk.bytes_used(), used - packed.size());
-  EXPECT_EQ(read(), "NOT_FOUND");
+  EXPECT_TRUE(read() == "NOT_FOUND");
 }
 
 }  // namespace

@@ -409,7 +409,7 @@ std::pair<std::string, std::string> PastSource::Limit() {
     case CoverageLimit::kBytes:
       return {"past_mib",
               "the node deleted files that did not fit into past_mib, whose "
-              "default is 256 MiB plus three times the largest kept snapshot"};
+              "default is 256 MiB plus four times the largest kept snapshot"};
     case CoverageLimit::kSnapshotSize:
       return {"snapshot_size",
               "one snapshot alone exceeded past_mib; raise that setting, or "
