@@ -184,6 +184,7 @@ class Backlog {
       all_.Add(now - message.waits_since());
     };
     add(*actor.first);
+    if (--visits_ == 0) return;
     int pending = 0;
     messages.ForEachAfter(
         type, {*actor.key, actor.first->id},
