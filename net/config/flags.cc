@@ -19,6 +19,29 @@ std::string Quoted(std::string_view text) {
   return "\"" + std::string(text) + "\"";
 }
 
+// If the flag's name ends with a unit of time, it also takes a duration.
+absl::StatusOr<int64_t> NumberOfFlag(std::string_view name,
+                                     std::string_view text, int64_t min,
+                                     int64_t max) {
+  absl::StatusOr<int64_t> number = ParseInteger(text);
+  const std::string unit(name.substr(name.find_last_of("_-") + 1));
+  const auto each = registry::ParseExactMicroseconds("1 " + unit);
+  const auto micros = registry::ParseExactMicroseconds(text);
+  const bool is_rate = name.find("_per_") != std::string_view::npos;
+  if (!number.ok() && !is_rate && each.has_value() && micros.has_value()) {
+    if (*micros % *each != 0) {
+      return Invalid(absl::StrCat("\"", std::string(text),
+                                  "\" is not a whole number of ", unit));
+    }
+    number = *micros / *each;
+  }
+  if (number.ok() && (*number < min || *number > max)) {
+    return Invalid(absl::StrCat(*number, " is outside the allowed range of ",
+                                min, " to ", max));
+  }
+  return number;
+}
+
 }  // namespace
 
 std::string Hint(std::string_view prefix, std::string_view word,
@@ -113,36 +136,22 @@ void Flags::Text(std::string name, std::optional<std::string>* value,
 void Flags::Number(std::string name, int64_t* value, int64_t min, int64_t max,
                    std::string placeholder, std::string help) {
   absl::StrAppend(&help, " (default: ", *value, ")");
-  Add(
-      std::move(name),
-      [=](std::string_view text) -> absl::Status {
-        const absl::StatusOr<int64_t> number = ParseInteger(text);
-        if (!number.ok()) return number.status();
-        if (*number < min || *number > max) {
-          return Invalid(absl::StrCat(
-              *number, " is outside the allowed range of ", min, " to ", max));
-        }
-        *value = *number;
-        return absl::OkStatus();
-      },
-      std::move(placeholder), std::move(help));
+  auto set = [=](std::string_view text) -> absl::Status {
+    const absl::StatusOr<int64_t> number = NumberOfFlag(name, text, min, max);
+    if (number.ok()) *value = *number;
+    return number.status();
+  };
+  Add(std::move(name), set, std::move(placeholder), std::move(help));
 }
 
 void Flags::Number(std::string name, std::optional<int64_t>* value, int64_t min,
                    int64_t max, std::string placeholder, std::string help) {
-  Add(
-      std::move(name),
-      [=](std::string_view text) -> absl::Status {
-        const absl::StatusOr<int64_t> number = ParseInteger(text);
-        if (!number.ok()) return number.status();
-        if (*number < min || *number > max) {
-          return Invalid(absl::StrCat(
-              *number, " is outside the allowed range of ", min, " to ", max));
-        }
-        *value = *number;
-        return absl::OkStatus();
-      },
-      std::move(placeholder), std::move(help));
+  auto set = [=](std::string_view text) -> absl::Status {
+    const absl::StatusOr<int64_t> number = NumberOfFlag(name, text, min, max);
+    if (number.ok()) *value = *number;
+    return number.status();
+  };
+  Add(std::move(name), set, std::move(placeholder), std::move(help));
 }
 
 void Flags::Time(std::string name, raft::Duration* value,

@@ -10,6 +10,7 @@
 #include "absl/strings/str_format.h"
 #include "gtest/gtest.h"
 #include "registry/text/parse.h"
+#include "tools/common/args.h"
 #include "tools/common/clock_time.h"
 
 namespace raregistry::tools {
@@ -102,6 +103,21 @@ TEST(DurationTest, RandomSpellingsAreExactOrRefused) {
     }
     ASSERT_EQ(MicrosOf(text), valid ? micros : -1) << text;
   }
+}
+
+TEST(DurationTest, AFlagWithAUnitInItsNameTakesADuration) {
+  const auto read = [](const std::string& name, const std::string& text) {
+    int64_t value = -1;
+    Flags flags;
+    flags.Number(name, &value, 0, 10'000, "N", "");
+    return flags.Parse({"--" + name + "=" + text}).ok() ? value : -1;
+  };
+  EXPECT_EQ(read("election_ms", "1.5s"), 1'500);
+  EXPECT_EQ(read("election_ms", "300"), 300);
+  EXPECT_EQ(read("past_hours", "2 days"), 48);
+  EXPECT_EQ(read("past_hours", "30min"), -1);
+  EXPECT_EQ(read("election_ms", "1h"), -1);
+  EXPECT_EQ(read("requests_per_second", "5s"), -1);
 }
 
 TEST(ClockTimeTest, RandomSpellingsAreExact) {
