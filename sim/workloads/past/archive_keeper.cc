@@ -201,11 +201,11 @@ void ArchiveKeeper::CheckLimits() {
   }
 }
 
-// Under an ample age limit, only size and space delete segments, and whatever
+// Far below the age limit, only size and space delete segments, and whatever
 // remains is far too little.
 void ArchiveKeeper::CheckWarnings() {
-  if (rests_ || limits_.age != raft::Millis(kAmpleAgeMs) || !InFirstLife() ||
-      layer_->disk->effects().failures() > 0 ||
+  if (slept_ms_ > kAmpleAgeMs / 4 || limits_.age != raft::Millis(kAmpleAgeMs) ||
+      !InFirstLife() || layer_->disk->effects().failures() > 0 ||
       layer_->vfs.installed() > raft::Index(0)) {
     return;
   }
@@ -216,7 +216,8 @@ void ArchiveKeeper::CheckWarnings() {
     return path.ends_with(".wal.old");
   });
   oldest_segment_ = oldest == files.end() ? "" : *oldest;
-  const uint64_t causes = (limits_.bytes < kAmpleBytes) + was_limited_;
+  const bool was_full = was_limited_ || layer_->disk->effects().full > 0;
+  const uint64_t causes = (limits_.bytes < kAmpleBytes) + was_full;
   const bool shown =
       layer_->archive->cut() != raft::storage::CoverageLimit::kNone;
   if (lost && (!shown || counts_.warnings == 0)) {
