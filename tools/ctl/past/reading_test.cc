@@ -141,7 +141,8 @@ TEST_F(PastTest, ExportsOnlyTheDiscardsOfRegistryctlByDefault) {
   cancel("bank[1]", place("app"));
   cancel("bank[2]", both);
   cancel("", place("unnamed"));
-  const std::string line = "past export t --messages --from=n1 --revision=0 ";
+  Sh("past copy c --from=n1");  // Each export would wait for a running node.
+  const std::string line = "past export t --messages --from=c --revision=0 ";
   const auto keys = [&](const std::string& flags) {
     return Sh(line + flags + R"( | grep -oP '"key":"\K\w+' | xargs)");
   };
@@ -155,8 +156,9 @@ TEST_F(PastTest, ExportsOnlyTheDiscardsOfRegistryctlByDefault) {
   EXPECT_EQ(keys("--account=anonymous --prefix=l"), "late\n");
   EXPECT_EQ(keys("--account=other"), "\n");
   EXPECT_EQ(keys("--until=" + early), "early\n");
-  Expect(line + "--machine=m", "1 by registryctl, which the filters exclude");
-  Sh(line + "--out=m; registryctl import m --force");
+  Expect(line + "--machine=m", "2 by registryctl, which the filters exclude");
+  Sh(line + "--out=m; registryctl import m --add-messages");
+  Sh("rm -r c; past copy c --from=n1");
   EXPECT_EQ(keys("--until=" + early), "\n");
   Expect(line + "--program=a --all-programs", "only one of", 2);
   Expect("past export t --from=n1 --revision=1 --until=2", "need --messages",
