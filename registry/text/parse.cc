@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_split.h"
+#include "absl/strings/match.h"
 
 namespace raregistry::registry {
 namespace {
@@ -37,28 +36,6 @@ size_t EditDistance(std::string_view a, std::string_view b) {
   return cost[a.size()][b.size()];
 }
 
-// Returns 0 for an unknown word. A lone M could mean months.
-int64_t NanosecondsOfUnit(std::string_view word) {
-  constexpr int64_t kSecondNanos = 1'000'000'000;
-  static constexpr std::pair<const char*, int64_t> kUnits[] = {
-      {"ns nsec nsecs nanosecond nanoseconds", 1},
-      {"us µs μs usec usecs microsecond microseconds", 1'000},
-      {"ms msec msecs millis millisecond milliseconds", 1'000'000},
-      {"s sec secs second seconds", kSecondNanos},
-      {"m min mins minute minutes", 60 * kSecondNanos},
-      {"h hr hrs hour hours", 3'600 * kSecondNanos},
-      {"d day days", 86'400 * kSecondNanos},
-      {"w week weeks", 7 * 86'400 * kSecondNanos}};
-  if (word == "M") return 0;
-  const std::string lower = absl::AsciiStrToLower(std::string(word));
-  for (const auto& [names, nanoseconds] : kUnits) {
-    for (const absl::string_view name : absl::StrSplit(names, ' ')) {
-      if (name == lower) return nanoseconds;
-    }
-  }
-  return 0;
-}
-
 constexpr std::string_view kDecimalDigits = "0123456789";
 constexpr std::string_view kBlanks = " \t";
 
@@ -70,6 +47,31 @@ std::string_view TakePrefix(std::string_view* text, size_t size) {
 
 std::string_view TakeAny(std::string_view* text, std::string_view characters) {
   return TakePrefix(text, text->find_first_not_of(characters));
+}
+
+// Returns 0 for an unknown word. A lone M could mean months.
+int64_t NanosecondsOfUnit(std::string_view word) {
+  constexpr int64_t kSecondNanos = 1'000'000'000;
+  static constexpr std::pair<std::string_view, int64_t> kUnits[] = {
+      {"ns nsec nsecs nanosecond nanoseconds", 1},
+      {"us µs μs usec usecs microsecond microseconds", 1'000},
+      {"ms msec msecs millis millisecond milliseconds", 1'000'000},
+      {"s sec secs second seconds", kSecondNanos},
+      {"m min mins minute minutes", 60 * kSecondNanos},
+      {"h hr hrs hour hours", 3'600 * kSecondNanos},
+      {"d day days", 86'400 * kSecondNanos},
+      {"w week weeks", 7 * 86'400 * kSecondNanos}};
+  if (word == "M") return 0;
+  for (auto [names, nanoseconds] : kUnits) {
+    for (; !names.empty(); TakeAny(&names, kBlanks)) {
+      const std::string_view name = TakePrefix(&names, names.find(' '));
+      if (absl::EqualsIgnoreCase({name.data(), name.size()},
+                                 {word.data(), word.size()})) {
+        return nanoseconds;
+      }
+    }
+  }
+  return 0;
 }
 
 // Adds up numbers with units. Floating point would not be exact.
