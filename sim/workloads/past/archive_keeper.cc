@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "raft/storage/archive/archive_view.h"
+#include "raft/storage/snapshot_store.h"
 #include "sim/cluster/addresses.h"
 
 namespace raregistry::sim {
@@ -48,6 +49,14 @@ uint64_t LargestSnapshot(const SimDisk& disk) {
     largest = std::max(largest, disk.Peek(path).value_or("").size());
   }
   return largest;
+}
+
+std::string OldestLiveSnapshot(const SimDisk& disk) {
+  for (const std::string& path : disk.Files()) {
+    const std::string name = path.substr(path.rfind('/') + 1);
+    if (raft::storage::ParseSnapshotFileName(name).has_value()) return path;
+  }
+  return "";
 }
 
 bool DisasterHasStruck(const WorkloadHost& host) {
@@ -181,6 +190,12 @@ void ArchiveKeeper::CountExpiry() {
 }
 
 void ArchiveKeeper::CheckLimits() {
+  // While the archive doubts its clock, it can drop that snapshot as redundant.
+  // Later states then need the files before it.
+  if (!live_at_rest_.empty() &&
+      std::ranges::count(layer_->disk->Files(), live_at_rest_) == 0) {
+    too_old_.clear();
+  }
   const bool due = observations_.size() >= too_old_after_;
   uint64_t bytes = 0;
   for (const std::string& path : ArchivedFiles(*layer_->disk)) {
@@ -285,8 +300,10 @@ void ArchiveKeeper::Rest() {
   RunSteps(1);
   Read(/*overtaken=*/false, &draws);
   too_old_ = ArchivedFiles(*layer_->disk);
-  if (patient_)
+  if (patient_) {
     too_old_after_ = observations_.size() + 2 * kPatientObservations;
+    live_at_rest_ = OldestLiveSnapshot(*layer_->disk);
+  }
   slept_ms_ += 2 * kAmpleAgeMs;
 }
 

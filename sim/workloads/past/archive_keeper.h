@@ -88,6 +88,7 @@ class ArchiveKeeper : public SimulatedClient {
   std::optional<SimDisk> earlier_;  // the disk when a slow read began
   std::vector<std::string> too_old_;
   size_t too_old_after_ = 0;    // so many observations
+  std::string live_at_rest_;    // with `patient`, the oldest live snapshot
   std::string oldest_segment_;  // in the archive after the last complete step
   int64_t slept_ms_ = 0;
   int64_t wall_error_ms_ = 0;
