@@ -37,13 +37,12 @@ absl::StatusOr<NodeRoom> NodeRoom::Of(raft::storage::Vfs* vfs,
 }
 
 absl::Status NodeRoom::Check(uint64_t bytes) const {
-  const uint64_t free = free_bytes_();
-  if (free >= reserved_bytes_ + bytes) return absl::OkStatus();
-  return absl::ResourceExhaustedError(absl::StrCat(
-      "the output shares a disk with the node, which needs ",
-      reserved_bytes_ >> 20,
-      " MiB of free space to keep its past and accept writes, and only ",
-      free >> 20, " MiB are left; write to another disk"));
+  if (free_bytes_() >= reserved_bytes_ + bytes) return absl::OkStatus();
+  return absl::ResourceExhaustedError(
+      absl::StrCat("the output shares a disk with the node, which needs ",
+                   reserved_bytes_ >> 20,
+                   " MiB of free space to keep its past and accept writes; the "
+                   "output would leave less, so write to another disk"));
 }
 
 }  // namespace raregistry::registry
