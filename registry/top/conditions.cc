@@ -147,8 +147,8 @@ constexpr ConditionSpec kRows[] = {
      "Reach a node of release 1.7 or later, or add these members to "
      "`--endpoints`."},
     {kPastCut, "past_cut", kNotice, 15, "", kNeedsNoAction,
-     "To undo older mistakes, set a higher `past_mib`, or free disk space. "
-     "Otherwise, lower `past_hours`."},
+     "If the disk was short of space, free some. Otherwise, set `past_mib` "
+     "above the limit in the node's diagnostic log, or lower `past_hours`."},
     {kNameExpires, "name_expires", kNotice, 70, "", kNeedsNoAction,
      "If the name should stay, renew it within a third of its TTL, or raise "
      "the TTL."},

@@ -299,6 +299,8 @@ TEST_F(ArchiveTest, DoesNotWarnWhileItKeepsMostOfThePast) {
   Start();
   Rounds(60);
   EXPECT_EQ(Limit(), CoverageLimit::kBytes);
+  wall_ms_ -= 30'000;  // The past looks shorter, but nothing is deleted.
+  Tick();
   EXPECT_EQ(warnings_, 0);
 }
 

@@ -268,9 +268,11 @@ void Archive::Impl::JudgeCut() {
   const int64_t half = limits.age.value() / 2;
   const int64_t lost =
       std::exchange(cut.coverage, coverage).value() - coverage.value();
+  // Without a deletion, only a step of the clock has lowered the coverage.
+  const bool deleted = keeping.TakeHasDeleted();
   // The coverage of a busy node rises and falls with each expiry. Only a
   // recovery or a large loss deserves another warning.
-  if (coverage >= limits.age || lost >= half) {
+  if (coverage >= limits.age || (deleted && lost >= half)) {
     cut.told_of_size = cut.told_of_space = false;
   }
   const bool early = why == kBytes || why == kSnapshotSize || why == kFreeSpace;
@@ -280,7 +282,7 @@ void Archive::Impl::JudgeCut() {
     return;
   }
   bool& told = why == kFreeSpace ? cut.told_of_space : cut.told_of_size;
-  cut.is_new |= !std::exchange(told, true);
+  if (deleted) cut.is_new |= !std::exchange(told, true);
 }
 
 // Packs only beyond `limits.bytes`. Padding must not fill the room for

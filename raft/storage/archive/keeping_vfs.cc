@@ -69,9 +69,18 @@ CoverageLimit KeepingVfs::limit() const {
   return limit;
 }
 
+bool KeepingVfs::TakeHasDeleted() {
+  bool deleted = false;
+  with_counters([&] { deleted = std::exchange(has_deleted_, false); });
+  return deleted;
+}
+
 // A full disk may refuse the file, but this life still reports the loss.
 void KeepingVfs::SetLimit(CoverageLimit why) {
-  with_counters([&] { limit_ = why; });
+  with_counters([&] {
+    limit_ = why;
+    has_deleted_ = true;
+  });
   WriteCoverageLimit(vfs_, dir_, why).IgnoreError();
 }
 

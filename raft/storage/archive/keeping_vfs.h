@@ -55,6 +55,8 @@ class KeepingVfs : public Vfs {
   int64_t AddChanges(int64_t count);
   // What has last deleted archived files, also in an earlier life.
   CoverageLimit limit() const;
+  // Whether SetLimit has been called since the last call. True at first.
+  bool TakeHasDeleted();
   void SetLimit(CoverageLimit why);
 
   // See Archive::SetLocks.
@@ -70,6 +72,7 @@ class KeepingVfs : public Vfs {
   bool active_ = false;
   int64_t changes_ = 1;
   CoverageLimit limit_ = CoverageLimit::kNone;
+  bool has_deleted_ = true;
 };
 
 }  // namespace raregistry::raft::storage
