@@ -415,10 +415,11 @@ absl::StatusOr<PastCopy> CopyPast(storage::Vfs* vfs,
   const absl::Status discarded = copier.Discard();
   return absl::Status(
       copy.status().code(),
-      std::string(copy.status().message()) +
-          (discarded.ok() ? "; nothing was saved"
-                          : absl::StrCat("; delete the unfinished copy (",
-                                         discarded.message(), ")")));
+      absl::StrCat(copy.status().message(),
+                   discarded.ok()
+                       ? "; nothing was saved"
+                       : absl::StrCat("; delete the unfinished copy (",
+                                      discarded.message(), ")")));
 }
 
 }  // namespace raregistry::registry

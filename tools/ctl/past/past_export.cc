@@ -105,8 +105,9 @@ int RunPastExport(Invocation* ctl) {
     if (lines.size() > 1 << 20) status = output.Write(std::exchange(lines, ""));
   };
   for (const auto& [key, of_key] : discarded.selected()) {
-    for (const auto& [id, one] : of_key)
+    for (const auto& [id, one] : of_key) {
       print(MessageLine(type, key, one.message));
+    }
   }
   const registry::Revision wanted = source.state().TypeOf(type);
   for (const auto& [name, record] : source.state().records().records()) {
