@@ -86,11 +86,12 @@ class PastCopier {
     // The log is read last, so that it reaches the marks and the snapshots.
     if (status.ok()) status = ReadNodeMarks(&marks_);
     if (status.ok()) status = CopyInRounds();
-    if (status.ok()) status = Complete();
+    if (status.ok()) status = WriteSmallFiles();
     if (!status.ok()) return status;
-    absl::StatusOr<PastReader> reader = PastReader::OpenDirectory(vfs_, to_);
+    auto reader = PastReader::OpenDirectoryOf(identity_, vfs_, to_);
     if (!reader.ok()) return reader.status();
     if (reader->ranges().empty()) {
+      if (!unreadable_.empty()) return absl::DataLossError(unreadable_.front());
       return absl::DataLossError(
           loss_ == PastCopy::Loss::kNone
               ? from_ + " has no usable snapshot; copy another member"
@@ -98,6 +99,8 @@ class PastCopier {
     }
     status = AlignMarks(&*reader);
     if (status.ok()) status = options_.progress(bytes_);
+    // The identity makes the copy readable, so it comes last.
+    if (status.ok()) status = storage::WriteIdentity(vfs_, to_, identity_);
     if (!status.ok()) return status;
     return PastCopy{*std::move(reader), loss_, bytes_, std::move(unreadable_)};
   }
@@ -152,18 +155,31 @@ class PastCopier {
       if (!status.ok()) return status;
       const absl::StatusOr<bool> whole = CopyListedFiles();
       if (!whole.ok() || *whole) return whole.status();
-      if (round > kFreshStartsMax || !OnlyTheOldestPartExpired()) {
+      if (round > kFreshStartsMax || HasUsablePart() ||
+          !OnlyTheOldestPartExpired()) {
         loss_ = PastCopy::Loss::kGap;
       }
       if (loss_ == PastCopy::Loss::kGap) continue;
       loss_ = PastCopy::Loss::kOldest;
       saved_.clear();
+      unreadable_.clear();
       bytes_ = 0;
       status = Empty("/wal");
       status.Update(Empty("/snapshots"));
       if (!status.ok()) return status;
     }
     return absl::OkStatus();
+  }
+
+  // Whether a state and some log are saved. They may be the last trace of the
+  // state before an accident, because the node has just deleted its own.
+  bool HasUsablePart() const {
+    const auto is_segment = [](const std::string& name) {
+      return name.ends_with(".wal");
+    };
+    return saved_.contains(SegmentFile(1)) ||
+           (std::ranges::any_of(saved_, is_segment) &&
+            !std::ranges::all_of(saved_, is_segment));
   }
 
   // A busy node does that every few seconds. The empty state takes the place of
@@ -177,15 +193,21 @@ class PastCopier {
   }
 
   // Copies in the order of expiry. Returns false if a segment has expired. A
-  // missing snapshot is no loss: the node also deletes those that the log
-  // replaces.
+  // missing snapshot is a loss only if the past begins with it, because the
+  // node also deletes those that the log replaces.
   absl::StatusOr<bool> CopyListedFiles() {
     size_t next = 0;
     const auto copy_snapshots = [&](uint64_t through) {
       absl::Status status;
       for (; status.ok() && next < snapshots_.size(); ++next) {
         if (next > 0 && snapshots_[next] > through) break;
-        status = CopyFile(SnapshotFile(snapshots_[next])).status();
+        const absl::StatusOr<bool> copied =
+            CopyFile(SnapshotFile(snapshots_[next]));
+        status = copied.status();
+        if (next == 0 && !copied.value_or(true) &&
+            (segments_.empty() || segments_.front() != 1)) {
+          loss_ = std::max(loss_, PastCopy::Loss::kOldest);
+        }
       }
       return status;
     };
@@ -222,10 +244,15 @@ class PastCopier {
     absl::Status read = file.status();
     std::string whole;
     if (read.ok() && newest) read = ReadNewestSegment(file->get(), &whole);
-    if (!read.ok()) whole.clear();
+    const bool in_memory = newest && read.ok();
+    // The pieces before a read error may still be readable.
+    absl::Status first_error;
+    if (file.ok() && absl::IsDataLoss(read)) std::swap(first_error, read);
+    uint64_t copied = 0;
     const auto next_piece = [&](uint64_t offset) {
+      copied = offset;
       std::string piece;
-      if (newest) return whole.substr(offset, options_.piece_bytes);
+      if (in_memory) return whole.substr(offset, options_.piece_bytes);
       if (read.ok()) read = (*file)->Read(offset, options_.piece_bytes, &piece);
       return read.ok() ? piece : std::string();
     };
@@ -239,7 +266,14 @@ class PastCopier {
       return false;
     }
     if (!read.ok() && !absl::IsDataLoss(read)) return read;
-    if (!read.ok()) unreadable_.emplace_back(read.message());
+    read.Update(first_error);
+    if (!read.ok()) {
+      unreadable_.push_back(absl::StrCat(
+          read.message(), "; copied ",
+          copied == 0 ? "nothing"
+                      : absl::StrCat("the first ", copied, " bytes"),
+          " of this file"));
+    }
     saved_.insert(name);
     return true;
   }
@@ -272,8 +306,7 @@ class PastCopier {
     return written;
   }
 
-  // The identity makes the copy readable, so it comes last.
-  absl::Status Complete() {
+  absl::Status WriteSmallFiles() {
     const auto disk = storage::ReadDiskRecord(vfs_, from_);
     absl::Status status = disk.status();
     if (status.ok() && disk->disk != raft::DiskId(0)) {
@@ -289,8 +322,7 @@ class PastCopier {
     for (const char* folder : kCopiedFolders) {
       if (status.ok()) status = vfs_->SyncDir(to_ + folder);
     }
-    if (status.ok()) status = vfs_->SyncDir(to_);
-    return status.ok() ? storage::WriteIdentity(vfs_, to_, identity_) : status;
+    return status.ok() ? vfs_->SyncDir(to_) : status;
   }
 
   // Keeps the files that have expired since an earlier call.

@@ -40,8 +40,9 @@ struct PastCopy {
 
   PastReader reader;  // of the copy
   Loss loss = Loss::kNone;
-  uint64_t bytes = 0;                   // of the segments and snapshots
-  std::vector<std::string> unreadable;  // errors of files at `from`
+  uint64_t bytes = 0;  // of the segments and snapshots
+  // For each file with a read error, the error and how much was copied.
+  std::vector<std::string> unreadable;
 };
 
 // Returns AlreadyExists, and changes nothing, if `to` is not empty. After any

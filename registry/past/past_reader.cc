@@ -7,7 +7,6 @@
 #include "absl/strings/str_cat.h"
 #include "raft/storage/archive/archive_view.h"
 #include "raft/storage/format/disk_record.h"
-#include "raft/storage/format/identity.h"
 #include "raft/storage/snapshot_store.h"
 #include "raft/storage/wal_reader.h"
 #include "registry/ports/snapshot_worker.h"
@@ -147,16 +146,22 @@ absl::StatusOr<PastReader> PastReader::OpenDirectory(raft::storage::Vfs* vfs,
         dir + " is not a data directory: it has no identity file");
   }
   if (!identity.ok()) return identity.status();
+  return OpenDirectoryOf(*identity, vfs, dir, progress);
+}
+
+absl::StatusOr<PastReader> PastReader::OpenDirectoryOf(
+    const raft::storage::Identity& identity, raft::storage::Vfs* vfs,
+    const std::string& dir, const Progress& progress) {
   const auto disk = raft::storage::ReadDiskRecord(vfs, dir);
   if (!disk.ok()) return disk.status();
   // The log is read last, so that it reaches the marks and the snapshots.
-  auto marks = raft::storage::ReadMarks(vfs, dir, identity->cluster);
+  auto marks = raft::storage::ReadMarks(vfs, dir, identity.cluster);
   if (!marks.ok()) return marks.status();
-  PastContents contents{.cluster = identity->cluster,
+  PastContents contents{.cluster = identity.cluster,
                         .founding = disk->cluster,
-                        .node = identity->node,
+                        .node = identity.node,
                         .marks = *std::move(marks)};
-  const raft::storage::WalOwner owner{identity->cluster, identity->node};
+  const raft::storage::WalOwner owner{identity.cluster, identity.node};
   const auto files = std::make_shared<PastDirectory>(vfs);
   files->store = SnapshotStore::OpenToRead(&files->view, dir, owner);
   const auto snapshots = IntactSnapshots(*files->store, &contents.problems);

@@ -14,6 +14,7 @@
 #include "raft/base/disk.h"
 #include "raft/base/snapshot_name.h"
 #include "raft/storage/archive/marks.h"
+#include "raft/storage/format/identity.h"
 #include "raft/storage/format/vfs.h"
 #include "registry/state/state_machine.h"
 
@@ -69,6 +70,10 @@ class PastReader {
   static absl::StatusOr<PastReader> OpenDirectory(
       raft::storage::Vfs* vfs, const std::string& dir,
       const Progress& progress = nullptr);
+  // For a copy whose identity file is not written yet.
+  static absl::StatusOr<PastReader> OpenDirectoryOf(
+      const raft::storage::Identity& identity, raft::storage::Vfs* vfs,
+      const std::string& dir, const Progress& progress = nullptr);
   static absl::StatusOr<PastReader> OpenBackup(raft::storage::Vfs* vfs,
                                                const std::string& path);
   explicit PastReader(PastContents contents, Progress progress = nullptr)

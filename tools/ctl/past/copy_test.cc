@@ -165,7 +165,7 @@ TEST(PastCopyTest, FollowsRenamesAndPackingAtEveryStep) {
 TEST(PastCopyTest, BeginsLaterOrReportsAGapWhenFilesExpire) {
   for (const bool all : {false, true}) {
     std::map<Loss, int> losses;
-    for (int step = 0;; step += 3) {
+    for (int step = 0;; step += 2) {
       SCOPED_TRACE(step);
       BusyNode busy(8, 12'000);
       const Index first = busy.Read("d").ranges().front().first;
@@ -189,8 +189,72 @@ TEST(PastCopyTest, BeginsLaterOrReportsAGapWhenFilesExpire) {
       }
     }
     EXPECT_GT(losses[all ? Loss::kGap : Loss::kOldest], 0);
-    EXPECT_EQ(losses[all ? Loss::kOldest : Loss::kGap], 0);
   }
+}
+
+TEST(PastCopyTest, KeepsAUsablePartThatTheNodeHasDeleted) {
+  BusyNode busy(8, 12'000);
+  const registry::PastRange before = busy.Read("d").ranges().front();
+  const std::vector<std::string> names =
+      ArchiveView(&busy.disk).List("d/wal").value();
+  // The oldest part expires while its second segment is being copied.
+  busy.disk.before = [&] {
+    if (busy.acted || !busy.disk.Peek("c/wal/" + names[1] + ".old")) return;
+    busy.acted = true;
+    for (const std::string& path :
+         {"d/snapshots/" + SnapshotFileName(before.first), "d/wal/" + names[0],
+          "d/wal/" + names[1]}) {
+      EXPECT_TRUE(busy.disk.Remove(path + ".old").ok());
+    }
+  };
+  EXPECT_EQ(busy.Copy().value().loss, Loss::kGap);
+  const PastReader copy = busy.Read("c");
+  EXPECT_FALSE(busy.Read("d").StateAt(before.first + 1).ok());
+  EXPECT_TRUE(copy.StateAt(before.first).ok());
+  EXPECT_GT(copy.ranges().front().last, before.first);
+  EXPECT_EQ(copy.ranges().back().committed, busy.last);
+}
+
+TEST(PastCopyTest, ReportsThatOnlyTheFirstSnapshotHasExpired) {
+  BusyNode busy(8, 12'000);
+  const Index first = busy.Read("d").ranges().front().first;
+  const std::string path = "/snapshots/" + SnapshotFileName(first) + ".old";
+  busy.disk.before = [&] {
+    if (busy.acted || !busy.disk.Peek("c" + path)) return;
+    busy.acted = true;
+    EXPECT_TRUE(busy.disk.Remove("d" + path).ok());
+  };
+  EXPECT_EQ(busy.Copy().value().loss, Loss::kOldest);
+  EXPECT_GT(busy.Read("c").ranges().front().first, first);
+}
+
+TEST(PastCopyTest, CopiesTheNewestSegmentUpToAReadError) {
+  BusyNode busy(0);
+  busy.Append(6);
+  busy.Tick();
+  busy.disk.set_hook([](const sim::FileOperation& call) {
+    const bool fails = call.kind == sim::FileOperation::Kind::kRead &&
+                       call.path == "d/wal/000000000001.wal" &&
+                       call.offset + call.size > 20'000;
+    return fails ? absl::DataLossError("EIO") : absl::OkStatus();
+  });
+  const PastCopy copy = busy.Copy().value();
+  ASSERT_EQ(copy.unreadable.size(), 1u);
+  EXPECT_TRUE(copy.unreadable[0].ends_with("first 20000 bytes of this file"));
+  EXPECT_GT(copy.reader.ranges().front().last, Index(0));
+}
+
+TEST(PastCopyTest, IsUnreadableUntilItsMarksAreFinal) {
+  BusyNode busy(2);
+  busy.Append(1);
+  busy.options.pause = [&] {
+    EXPECT_FALSE(PastReader::OpenDirectory(&busy.disk, "c").ok());
+    busy.Tick();
+    return busy.acted = true;
+  };
+  ASSERT_TRUE(busy.Copy().ok());
+  EXPECT_TRUE(busy.acted);
+  busy.ExpectWhole(Index(0), busy.last);
 }
 
 TEST(PastCopyTest, EndsIfTheNodeIsAlwaysFaster) {

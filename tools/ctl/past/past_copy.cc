@@ -72,9 +72,6 @@ int ReportCopy(const Invocation& ctl, registry::PastCopy copy,
                PastSource* source) {
   using Loss = registry::PastCopy::Loss;
   const std::string& to = ctl.word(0);
-  for (const std::string& error : copy.unreadable) {
-    source->Say("warning: copied only the readable part: " + error);
-  }
   source->OpenCopy(to, std::move(copy.reader));
   if (ctl.json()) {
     PrintJsonObject([&](JsonWriter* json) {
@@ -82,6 +79,9 @@ int ReportCopy(const Invocation& ctl, registry::PastCopy copy,
       json->Key("expired").Text(copy.loss == Loss::kNone     ? "nothing"
                                 : copy.loss == Loss::kOldest ? "oldest"
                                                              : "gap");
+      json->Key("unreadable").BeginArray();
+      for (const std::string& error : copy.unreadable) json->Text(error);
+      json->EndArray();
       WriteCoverage(source, json);
     });
   } else {
@@ -94,12 +94,21 @@ int ReportCopy(const Invocation& ctl, registry::PastCopy copy,
         "warning: the oldest part of the past expired during the copy, so the "
         "copy begins later than the node did");
   }
-  if (copy.loss != Loss::kGap) return kDone;
+  for (const std::string& error : copy.unreadable) source->Say(error);
+  if (!copy.unreadable.empty()) {
+    source->Say(
+        "registryctl: the copy is incomplete, because files could not be read; "
+        "use the ranges that it has, or copy another member");
+  }
+  if (copy.loss != Loss::kGap)
+    return copy.unreadable.empty() ? kDone : kRefused;
   source->Say(absl::StrCat(
       "registryctl: the copy is incomplete, because the node deleted its past "
       "faster than it could be copied (limit: ",
       source->Limit().first, "); ", to,
-      " keeps what was saved; copy another member, or to a faster disk"));
+      " keeps what was saved, which the node may no longer have; use it if its "
+      "ranges have the point that you need, or else repeat the copy into a new "
+      "directory, preferably from another member or to a faster disk"));
   return kRefused;
 }
 
@@ -148,8 +157,8 @@ Pass DIR as --from to the other `past` commands. Only you can read the copy, and
 node can start from it. Prefer another disk: on the node's disk, the command fails
 rather than take space that the node needs.
 
-Exit codes: 0, the copy is complete; 1, the node deleted files before they were
-copied, and DIR keeps the rest; 2, nothing was saved.)",
+Exit codes: 0, the copy is complete; 1, files expired before they were copied or
+could not be read, and DIR keeps the rest; 2, nothing was saved.)",
     .run = RunPastCopy};
 
 }  // namespace raregistry::tools::registryctl
