@@ -276,7 +276,13 @@ void RecordUndo::OnSave(const CallResult& result, const Item& item) {
   const bool refused = error == Error::kNotOwner || error == Error::kNoSpace ||
                        error == Error::kUnavailable ||
                        error == Error::kSessionExpired;
-  if (refused && !item.attempt.has_value()) writer_.Refused(item.key);
+  if (refused && !item.attempt.has_value()) {
+    writer_.Refused(item.key);
+  } else if (refused && item.attempt->value != item.current) {
+    // This save replaced nothing, so the earlier run's step counts again.
+    writer_.Refused(item.key);
+    writer_.Step(item.key, *item.attempt);
+  }
   if (error != Error::kNotOwner) return Fail(result);
   outcomes_[item.key] = UndoOutcome::kHeld;
 }

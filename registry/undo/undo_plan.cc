@@ -82,6 +82,20 @@ absl::Status CheckPlanTail(const PlanSource& read, const UndoPlan& plan) {
   }
 }
 
+// Call this before `key` gets a step with `value`.
+void KeepOlderValue(const std::string& key, const raft::Bytes& value,
+                    UndoPlan* plan) {
+  const auto step = plan->steps.find(key);
+  if (step != plan->steps.end() && step->second.uncertain()) {
+    // A copy does not keep the value's block in memory.
+    plan->older[key].emplace_back(std::string(step->second.value.view()));
+  }
+  const auto older = plan->older.find(key);
+  if (older == plan->older.end()) return;
+  std::erase(older->second, value);
+  if (older->second.empty()) plan->older.erase(older);
+}
+
 // Moves the first entry of `block` into `plan`. Returns whether it is valid.
 bool TakeEntry(raft::Bytes* block, UndoPlan* plan) {
   if (block->size() < kEntryHeadBytes) return false;
@@ -108,6 +122,7 @@ bool TakeEntry(raft::Bytes* block, UndoPlan* plan) {
       }
       return !key.empty();
     case PlanEntry::kStep:
+      if (plan->header.reverts != 0) KeepOlderValue(key, value, plan);
       plan->steps[key] = {value, Revision(numbers[0]),
                           static_cast<uint32_t>(numbers[1]),
                           Revision(numbers[2]), numbers[3]};

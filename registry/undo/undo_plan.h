@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "raft/base/bytes.h"
@@ -48,7 +49,9 @@ struct UndoPlan {
   PlanHeader header;
   std::map<std::string, PlanStep> steps;  // by key
   std::set<std::string> finished;         // only in an undo file
-  uint64_t id = 0;                        // a digest of the intact bytes
+  // By key, the other values of an undo file's steps that later steps replaced.
+  std::map<std::string, std::vector<raft::Bytes>> older;
+  uint64_t id = 0;  // a digest of the intact bytes
   uint64_t intact_bytes = 0;
   bool complete = false;  // whether the intact bytes end with PlanWriter::End
 };

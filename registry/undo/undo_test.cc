@@ -227,6 +227,30 @@ TEST_F(UndoTest, ThePlanForDoubtsNeedsOverwriteAndSharesTheUndoFile) {
   EXPECT_EQ(Reverted(), (Records{{"a", "later"}, {"c", "new"}}));
 }
 
+TEST_F(UndoTest, TheValueBeforeAKilledRunStaysReachable) {
+  const std::string rest = MakeDoubts();
+  options_.overwrite = true;
+  Apply(rest, &undo_);
+  EXPECT_EQ(Visited(undo_)["a"], "later");
+  EXPECT_TRUE(DecodePlan(Bytes(undo_)).value().older ==
+              (decltype(UndoPlan::older){{"a", {Bytes(bad_.at("a"))}}}));
+}
+
+TEST_F(UndoTest, ARefusedSaveKeepsTheStepOfTheKilledRun) {
+  const std::string rest = MakeDoubts();
+  options_.overwrite = true;
+  const RecordUndo refused = Apply(rest, &undo_, [&](const CallBody* call) {
+    if (IsSave(call)) Do(tool_, EndSession{});
+    return false;
+  });
+  ASSERT_TRUE(refused.failure().has_value());
+  EXPECT_EQ(Visited(undo_)["a"], "bad");
+  EXPECT_TRUE(DecodePlan(Bytes(undo_)).value().older.empty());
+  Apply(rest, &undo_);
+  EXPECT_EQ(Now()["a"], "good");
+  EXPECT_EQ(Reverted()["a"], "later");
+}
+
 TEST_F(UndoTest, ThePlanForDoubtsNeedsItsOwnUndoFile) {
   const std::string rest = MakeDoubts();
   EXPECT_FALSE(Start(rest, "").ok());

@@ -166,7 +166,9 @@ class PlansTest(HttpCase):
         self.assertEqual(list(self.shown(rest)[0]), ["b"])
         self.assertIn("apply fix.undo`", self.ctl(*advice.split()).stderr)
         self.assertEqual(self.records(), self.good)
-        self.ctl("past", "apply", "fix.undo")
+        shown = self.ctl("past", "show", "fix.undo").stdout
+        self.assertIn(f'older     a  "{self.bad["a"]}"', shown)
+        self.assertIn("`older`", self.ctl("past", "apply", "fix.undo").stderr)
         self.assertEqual(self.records(), self.bad | {"a": "later"})
         self.assertIn("reverted", self.ctl(*advice.split(), code=2).stderr)
 

@@ -374,6 +374,14 @@ int RunPastApply(Invocation* ctl) {
         " lacks its end; if it is a truncated copy, fetch it again; if its "
         "`past apply` was killed or ran out of space, pass --incomplete");
   }
+  if (!plan->older.empty()) {
+    std::fprintf(
+        stderr,
+        "warning: %zu of the records were written after an "
+        "interrupted run, and return to those writes; `registryctl "
+        "past show %s` lists their values before that run as `older`\n",
+        plan->older.size(), name.c_str());
+  }
   std::string stem = ctl->word(0);
   if (plan->header.continues != 0) {
     if (!stem.ends_with(kDoubtfulSuffix)) {
@@ -401,7 +409,7 @@ again. The exit code is 1 if a record was skipped. The command needs the `admin`
 After a kill, the next run cannot always tell whether a record was already restored and then changed
 again. It skips such records as `doubtful`, and writes the plan PLAN.doubtful for them. Check that
 plan with `past show`, and apply it with --overwrite, which discards any later writes to these
-records. PLAN.undo then reverts both plans.
+records. PLAN.undo then reverts both plans, and brings those later writes back.
 
 A finished record is never checked again. If it goes wrong later, make a new plan.)",
     .run = RunPastApply};

@@ -73,18 +73,20 @@ class PlanPrinter {
     const char* action = value.empty()              ? "delete"
                          : step.replaced_bytes == 0 ? "recreate"
                                                     : "replace";
-    const bool uncertain = header.reverts != 0 && step.uncertain();
     ++counts_[action];
-    if (ctl_.json()) {
-      return PrintJsonObject([&](JsonWriter* json) {
-        json->Key("key").Text(key).Key("action").Text(action);
-        if (!value.empty()) json->Key("record").Text(value);
-        json->Key("uncertain").Bool(uncertain);
-      });
+    Line(action, key, value, header.reverts != 0 && step.uncertain());
+  }
+
+  void OlderValues(const registry::UndoPlan& plan) {
+    for (const auto& [key, values] : plan.older) {
+      for (const raft::Bytes& value : values) {
+        Line("older", key, std::string(value.view()), /*uncertain=*/true);
+      }
     }
-    absl::PrintF("%-8s  %s  %s%s\n", action, Shown(key),
-                 value.empty() ? "-" : ShownValue(value),
-                 uncertain ? "  (uncertain)" : "");
+    if (plan.older.empty() || ctl_.json()) return;
+    std::puts(
+        "`older` is a record's value before an interrupted run; `past apply` "
+        "does not write it, but `records put` can");
   }
 
   void Summary(const registry::PlanHeader& header, bool complete) {
@@ -115,6 +117,20 @@ class PlanPrinter {
   }
 
  private:
+  void Line(const char* action, const std::string& key,
+            const std::string& value, bool uncertain) {
+    if (ctl_.json()) {
+      return PrintJsonObject([&](JsonWriter* json) {
+        json->Key("key").Text(key).Key("action").Text(action);
+        if (!value.empty()) json->Key("record").Text(value);
+        json->Key("uncertain").Bool(uncertain);
+      });
+    }
+    absl::PrintF("%-8s  %s  %s%s\n", action, Shown(key),
+                 value.empty() ? "-" : ShownValue(value),
+                 uncertain ? "  (uncertain)" : "");
+  }
+
   const Invocation& ctl_;
   // By JSON field.
   std::map<std::string, uint64_t> counts_ = {
@@ -140,6 +156,7 @@ int RunPastShow(Invocation* ctl) {
       [&printer](const auto&... change) { printer.Change(change...); });
   if (!OutputStillWorks()) return kNotPrinted;
   if (!plan.ok()) return refuse(plan.status());
+  printer.OlderValues(*plan);
   printer.Summary(plan->header,
                   plan->complete && plan->intact_bytes == file.size());
   return kDone;
@@ -154,8 +171,9 @@ const Command kPastShow = {
     .example = "registryctl past show fix.plan",
     .notes = R"(
 Each line has the action, the key, and the whole value that `past apply FILE` would write. In an
-undo file, `uncertain` marks a record that an interrupted run may never have replaced. The command
-needs no cluster.)",
+undo file, `uncertain` marks a record that an interrupted run may never have replaced. An `older`
+line has the value before such a run, if the record was then written and restored again; `past
+apply` does not write that value. The command needs no cluster.)",
     .run = RunPastShow};
 
 }  // namespace raregistry::tools::registryctl
