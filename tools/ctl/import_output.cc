@@ -112,7 +112,8 @@ void Import::PrintMessagesAsText() const {
         "skipped %s that an earlier import has stored%s\n",
         MessageCount(messages_.already_there()).c_str(),
         mode_ == MessageImport::Mode::kAdd
-            ? ""
+            ? "; to recover any that were discarded since, make a new file "
+              "with `registryctl past export --messages`"
             : "; if all have run or were discarded, --force stores them again");
   }
   if (messages_.remaining() > 0) {

@@ -213,6 +213,14 @@ absl::StatusOr<ImportLine> ReadMessage(const Json& object) {
   if (parked == object.end() || !parked->is_boolean()) {
     return Invalid("\"parked\" must be true or false");
   }
+  if (const auto revision = object.find("discard_revision");
+      revision != object.end()) {
+    if (!revision->is_number_unsigned()) {
+      return Invalid("\"discard_revision\" must be a revision");
+    }
+    line.discard_revision = revision->get<uint64_t>();
+    ++known;
+  }
   if (object.size() != known + 1) {
     return Invalid("the message has an unknown field");
   }

@@ -4,6 +4,7 @@
 #define RAREGISTRY_TOOLS_CTL_IMPORT_JSON_ENTRY_H_
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -21,6 +22,7 @@ struct ImportLine {
   std::optional<registry::RegistryKind> kind = {};
   bool record = false;  // the value is then a string that is not empty
   std::optional<registry::ImportedMessage> message = {};  // it repeats `key`
+  uint64_t discard_revision = 0;  // of a message; see MessageLine
   bool operator==(const ImportLine&) const = default;
 };
 

@@ -20,6 +20,14 @@ size_t EncodedBytesAtMost(const registry::ImportedMessage& message) {
          message.request.size() + kTagsAndNumbers;
 }
 
+// FORMAT: see ProgressKey.
+void AddToList(const ImportLine& entry, raft::Digest* digest) {
+  digest->Add(*entry.message);
+  if (entry.discard_revision != 0) {
+    digest->Add(entry.discard_revision);
+  }
+}
+
 // The import creates a missing registry later.
 bool ReadFailed(const registry::ReadReply& reply) {
   return reply.error != Error::kOk && reply.error != Error::kNotFound;
@@ -30,7 +38,7 @@ bool ReadFailed(const registry::ReadReply& reply) {
 // FORMAT: a later release must derive the same key, or it would store the
 // messages of a repeated import again.
 std::string MessageImport::List::ProgressKey() const {
-  return absl::StrCat("imported-messages-", size, "-",
+  return absl::StrCat(kImportProgressPrefix, size, "-",
                       absl::Hex(digest.value(), absl::kZeroPad16),
                       generation == 1 ? "" : absl::StrCat("-", generation));
 }
@@ -49,7 +57,7 @@ std::optional<uint64_t> MessageImport::List::ProgressIn(
 
 bool MessageImport::Note(const ImportLine& entry) {
   List& list = lists_[entry.registry];
-  list.digest.Add(*entry.message);
+  AddToList(entry, &list.digest);
   ++total_;
   return ++list.size == 1;
 }
@@ -153,7 +161,7 @@ std::optional<MessageImport::Problem> MessageImport::Store(
   }
   List& list = found->second;
   const uint64_t position = list.seen++;
-  list.seen_digest.Add(message);
+  AddToList(line.entry, &list.seen_digest);
   const bool is_last = list.seen == list.size;
   if (is_last && list.seen_digest.value() != list.digest.value()) {
     return changed();

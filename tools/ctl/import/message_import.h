@@ -22,6 +22,9 @@
 
 namespace raregistry::tools::registryctl {
 
+// The beginning of the keys of those metadata entries.
+inline constexpr char kImportProgressPrefix[] = "imported-messages-";
+
 class MessageImport {
  public:
   // All I/O. A failed request has its error in its response.

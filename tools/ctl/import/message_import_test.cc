@@ -101,6 +101,7 @@ TEST(MessageLineTest, AWrongLineIsRefused) {
       {"false", "0", "true or false"},
       {"false", R"(false,"timer":"")", "is empty"},
       {"false", R"(false,"timer":"a","from_actor":"t/a")", "at most one of"},
+      {"false", R"(false,"discard_revision":-1)", "must be a revision"},
       {"false", R"(false,"id":"1")", "unknown field"},
       {"false", R"(false,"parked":true)", "duplicate field"}};
   for (const auto& [from, to, cause] : edits) {

@@ -25,7 +25,8 @@ std::string SourceOf(const registry::ActorMessage& message) {
 }  // namespace
 
 std::string MessageLine(std::string_view type, std::string_view key,
-                        const registry::ActorMessage& message) {
+                        const registry::ActorMessage& message,
+                        registry::Revision discard_revision) {
   registry::JsonWriter json;
   json.BeginObject();
   json.Key("registry").Text(type);
@@ -41,6 +42,9 @@ std::string MessageLine(std::string_view type, std::string_view key,
   json.Key("due_us").Value(IsAlwaysDue(message) ? int64_t{0}
                                                 : message.scheduled().micros());
   json.Key("parked").Bool(message.parked());
+  if (discard_revision != registry::Revision()) {
+    json.Key("discard_revision").Unsigned(discard_revision.value());
+  }
   return json.EndObject().Take();
 }
 

@@ -19,8 +19,11 @@ inline constexpr std::pair<registry::ActorMessage::Kind, const char*>
 
 // Returns a JSON object that ParseImportLine reads. It has neither "value" nor
 // "record", so older releases refuse the file instead of losing the message.
+// A `discard_revision` other than 0 tells a message that was discarded again
+// from the equal message that an earlier import has stored.
 std::string MessageLine(std::string_view type, std::string_view key,
-                        const registry::ActorMessage& message);
+                        const registry::ActorMessage& message,
+                        registry::Revision discard_revision = {});
 
 }  // namespace raregistry::tools::registryctl
 

@@ -4,6 +4,7 @@
 #include <span>
 
 #include "absl/strings/str_cat.h"
+#include "tools/ctl/import/message_import.h"
 #include "tools/ctl/past/past_operation.h"
 
 namespace raregistry::tools::registryctl {
@@ -172,10 +173,15 @@ void DiscardedMessages::OnDiscard(const registry::ResolveMessages& resolve,
   }
   const bool selected = wanted && revision <= last_ &&
                         writer_.Matches(state, command_->session, command_->by);
+  const bool after_import = std::ranges::any_of(
+      state.Read(registry::Metadata{type()}).keys, [](const std::string& key) {
+        return key.starts_with(kImportProgressPrefix);
+      });
   for (auto& [place, message] : named_) {
     if (Find(place) != nullptr) continue;
     (selected ? selected_ : omitted_)[place.key][place.id] = {
-        std::move(message), program};
+        std::move(message), program,
+        after_import ? revision : registry::Revision()};
   }
 }
 

@@ -8,6 +8,7 @@
 #include "tools/ctl/import/message_line.h"
 #include "tools/ctl/past/discarded_messages.h"
 #include "tools/ctl/past/past_commands.h"
+#include "tools/ctl/past/past_output.h"
 #include "tools/ctl/past/past_source.h"
 #include "tools/ctl/target_file.h"
 
@@ -44,29 +45,6 @@ void AdviseOnImport(PastSource* source) {
       "node is; a message that was imported or set again since would run "
       "twice, so export from a healthy running member");
 }
-
-// Writes to the target within the space that the source's node can spare.
-class PastOutput {
- public:
-  PastOutput(PastSource* source, const std::string& path, TargetFile* target)
-      : room_(source->RoomFor(path)), target_(*target) {}
-
-  absl::Status Write(std::string_view bytes) {
-    // A few records must be readable even while the disk is nearly full.
-    constexpr uint64_t kAlwaysAllowedBytes = 1 << 20;
-    if (target_.bytes_written() + bytes.size() > kAlwaysAllowedBytes) {
-      absl::Status status =
-          room_.ok() ? room_->Check(bytes.size()) : room_.status();
-      if (!status.ok()) return status;
-    }
-    return target_.Write(bytes);
-  }
-  absl::Status Finish() { return target_.Finish(); }
-
- private:
-  const absl::StatusOr<registry::NodeRoom> room_;
-  TargetFile& target_;
-};
 
 int RunPastExport(Invocation* ctl) {
   PastSource source(ctl);
@@ -106,7 +84,7 @@ int RunPastExport(Invocation* ctl) {
   };
   for (const auto& [key, of_key] : discarded.selected()) {
     for (const auto& [id, one] : of_key) {
-      print(MessageLine(type, key, one.message));
+      print(MessageLine(type, key, one.message, one.revision));
     }
   }
   const registry::Revision wanted = source.state().TypeOf(type);

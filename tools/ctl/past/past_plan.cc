@@ -18,6 +18,7 @@
 #include "tools/ctl/past/key_list.h"
 #include "tools/ctl/past/live_cluster.h"
 #include "tools/ctl/past/past_commands.h"
+#include "tools/ctl/past/past_output.h"
 #include "tools/ctl/past/past_source.h"
 #include "tools/ctl/target_file.h"
 
@@ -50,7 +51,7 @@ std::string PreviewOf(const std::string& value) {
 class Planner {
  public:
   Planner(const Invocation& ctl, const PlanScope& scope, PastSource* source,
-          TargetFile* file)
+          PastOutput* file)
       : ctl_(ctl), scope_(scope), source_(*source), file_(*file) {}
 
   int Run() {
@@ -70,7 +71,7 @@ class Planner {
     }
     CompareMessages();
     writer_.End();
-    written_.Update(file_.Write(writer_.Take()));
+    Flush();
     if (written_.ok()) written_ = file_.Finish();
     source_.progress().Clear();
     if (!written_.ok()) return ctl_.Refuse(std::string{written_.message()});
@@ -222,9 +223,12 @@ class Planner {
     }
     writer_.Step(key, {raft::Bytes(then), live.modified,
                        static_cast<uint32_t>(now.size())});
-    if (writer_.buffered() >= registry::kPlanBlockBytes) {
-      written_.Update(file_.Write(writer_.Take()));
-    }
+    if (writer_.buffered() >= registry::kPlanBlockBytes) Flush();
+  }
+
+  void Flush() {
+    const std::string block = writer_.Take();
+    if (written_.ok()) written_ = file_.Write(block);
   }
 
   // A timer that was set again under its name counts as the same timer.
@@ -299,7 +303,7 @@ class Planner {
   const Invocation& ctl_;
   const PlanScope& scope_;
   PastSource& source_;
-  TargetFile& file_;
+  PastOutput& file_;
   const std::string name_ = ctl_.word(0);
   const registry::Revision type_ = source_.state().TypeOf(name_);
   LiveCluster cluster_{ctl_.ReadOptions()};
@@ -395,7 +399,8 @@ int RunPastPlan(Invocation* ctl) {
   }
   if (auto code = source.Load()) return *code;
   if (auto code = source.RequireRegistry(ctl->word(0))) return *code;
-  return Planner(*ctl, scope, &source, &file).Run();
+  PastOutput output(&source, CallerPath(path), &file);
+  return Planner(*ctl, scope, &source, &output).Run();
 }
 
 }  // namespace

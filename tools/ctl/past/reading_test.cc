@@ -165,6 +165,46 @@ TEST_F(PastTest, ExportsOnlyTheDiscardsOfRegistryctlByDefault) {
          2);
 }
 
+TEST_F(PastTest, RecoversAMessageThatWasDiscardedAgain) {
+  const std::string recover =
+      "past export t --messages --from=n1 --revision=0 --out=m; "
+      "registryctl import m --add-messages";
+  Sh(R"(registryctl create t --kind=unique
+        registryctl create t.hosts --kind=duplicate
+        registryctl send t a pay
+        registryctl messages discard t)");
+  Expect(recover, "stored 1 message");
+  Sh("if grep discard_revision m; then false; fi");  // Release 1.6 can read it.
+  Sh("registryctl messages discard t");
+  Expect("registryctl import m --add-messages", "make a new file");
+  Expect(recover, "stored 1 message");
+  Expect("registryctl import m --add-messages", "skipped 1 message");
+  Expect(recover, "messages exported: 0");
+  EXPECT_EQ(Number("registryctl messages list t", "pending"), "1");
+}
+
+TEST_F(PastTest, LargeOutputLeavesTheNodeItsSpace) {
+  Sh(R"sh(registryctl create t --kind=unique
+          printf '{"registry":"t","key":"%s","record":"%060000d"}\n' $(seq 40) |
+            registryctl import -)sh");
+  const std::string point =
+      " --from=c --revision=" + Number("registryctl registries", "revision");
+  // No disk has room for three snapshots of the size of this sparse file.
+  Sh(R"(registryctl records delete t --all
+        past copy c --from=n1; rm c/PAST-COPY.txt
+        truncate -s 15T c/snapshots/snapshot-00000000000099999999)");
+  Expect("past plan t --all p" + point, "write to another disk", 2);
+  Expect("past export t --out=p" + point, "write to another disk", 2);
+  Sh("test ! -e p; past plan t 1 p" + point);
+}
+
+TEST_F(PastTest, AReadErrorMakesTheCopyIncomplete) {
+  Sh(R"(registryctl create t --kind=unique; past copy c --from=n1
+        head -c 20 c/wal/000000000001.wal.old >c/wal/000000000099.wal.old)");
+  Expect("past copy d --from=c", "; copied nothing of this file", 1);
+  Expect("past copy e --from=c --output=json", R"("unreadable":["c/wal/)", 1);
+}
+
 TEST_F(PastTest, ACopyIsPrivateAndReadableButNoNode) {
   Sh("registryctl create t --kind=unique; registryctl records put t a one");
   Expect("umask 0; past copy c --from=n1 --output=json",
