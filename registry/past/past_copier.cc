@@ -192,7 +192,15 @@ class PastCopier {
         .ok();
   }
 
-  // Copies in the order of expiry. Returns false if a segment has expired. A
+  // The log is then useless without a snapshot that is newer than the listing.
+  bool EveryListedStateExpired() const {
+    return segments_.front() != 1 && !snapshots_.empty() &&
+           std::ranges::none_of(snapshots_, [this](uint64_t index) {
+             return saved_.contains(SnapshotFile(index));
+           });
+  }
+
+  // Copies in the order of expiry. Returns false if another round is needed. A
   // missing snapshot is a loss only if the past begins with it, because the
   // node also deletes those that the log replaces.
   absl::StatusOr<bool> CopyListedFiles() {
@@ -216,6 +224,7 @@ class PastCopier {
       absl::Status status =
           copy_snapshots(newest ? UINT64_MAX : IndexBefore(number));
       if (!status.ok()) return status;
+      if (newest && EveryListedStateExpired()) return false;
       absl::StatusOr<bool> copied = CopyFile(SegmentFile(number), newest);
       if (!copied.ok() || !*copied) return copied;
     }
