@@ -100,8 +100,9 @@ int ReportCopy(const Invocation& ctl, registry::PastCopy copy,
         "registryctl: the copy is incomplete, because files could not be read; "
         "use the ranges that it has, or copy another member");
   }
-  if (copy.loss != Loss::kGap)
+  if (copy.loss != Loss::kGap) {
     return copy.unreadable.empty() ? kDone : kRefused;
+  }
   source->Say(absl::StrCat(
       "registryctl: the copy is incomplete, because the node deleted its past "
       "faster than it could be copied (limit: ",
