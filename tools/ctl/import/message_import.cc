@@ -141,11 +141,13 @@ std::optional<MessageImport::Problem> MessageImport::CheckType(
   }
   return Problem{
       Error::kConflict,
-      absl::StrCat("the actor type ", type,
-                   " already has messages, and those that are also in the file "
-                   "would run twice; run `registryctl messages discard ",
-                   type, "` first",
-                   force ? "" : ", or pass --add-messages to add to them")};
+      absl::StrCat(
+          "the actor type ", type,
+          " already has messages, and those that are also in the file "
+          "would run twice; ",
+          force ? "" : "pass --add-messages to add to them, or ",
+          "delete all of them first with `registryctl messages discard ", type,
+          "`")};
 }
 
 std::optional<MessageImport::Problem> MessageImport::Store(

@@ -56,6 +56,11 @@ absl::StatusOr<Revision> UntilFlag::In(PastSource* source) const {
 
 absl::Status UntilFlag::Set(std::string_view text) {
   if (const auto number = ParseInteger(text); number.value_or(-1) >= 0) {
+    if (text.size() == 4 && text.starts_with('0')) {
+      return absl::InvalidArgumentError(
+          "write a time with a colon, such as 09:30, or a revision without a "
+          "leading zero");
+    }
     until_ = Revision(static_cast<uint64_t>(*number));
   } else if (const auto age = ParseDuration(text); age.ok()) {
     until_time_ = absl::Now() - absl::Microseconds(age->value());

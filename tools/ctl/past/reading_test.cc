@@ -250,6 +250,7 @@ TEST_F(PastTest, AcceptsTimesAsPeopleTypeThem) {
   const std::string at =
       "export TZ=Europe/Berlin; past export t --from=b --at=";
   Expect(at + "yesterday", "is not a time", 2);
+  Expect("past keys t --from=b --until=0930", "with a colon", 2);
   Expect(at + "'2020-02-30 10:00'", "is not a time", 2);
   Expect(at + "'0:00:01.5' --ago=1h", "only one of", 2);
   Expect("TZ=Europe/Berln registryctl past export t --from=b --at=9:00",
