@@ -171,15 +171,14 @@ class PastCopier {
     return absl::OkStatus();
   }
 
-  // Whether a state and some log are saved. They may be the last trace of the
+  // Whether a state is saved. It may be the last trace of the
   // state before an accident, because the node has just deleted its own.
   bool HasUsablePart() const {
     const auto is_segment = [](const std::string& name) {
       return name.ends_with(".wal");
     };
     return saved_.contains(SegmentFile(1)) ||
-           (std::ranges::any_of(saved_, is_segment) &&
-            !std::ranges::all_of(saved_, is_segment));
+           !std::ranges::all_of(saved_, is_segment);
   }
 
   // A busy node does that every few seconds. The empty state takes the place of

@@ -119,6 +119,7 @@ struct Archive::Impl {
     bool told_of_size = false;
     bool told_of_space = false;
     bool is_new = false;
+    bool deleted = false;  // since the last judgment
   } cut;
 
   absl::Status Start();
@@ -262,6 +263,8 @@ void Archive::Impl::Expire() {
 
 void Archive::Impl::JudgeCut() {
   using enum CoverageLimit;
+  // This comes first, so that `why` and the coverage include the deletion.
+  cut.deleted |= keeping.TakeHasDeleted();
   const CoverageLimit why = keeping.limit();
   // A full disk may have taken files since the coverage was computed.
   if (keeping.AddChanges(0) > 0) return;
@@ -269,7 +272,7 @@ void Archive::Impl::JudgeCut() {
   const int64_t lost =
       std::exchange(cut.coverage, coverage).value() - coverage.value();
   // Without a deletion, only a step of the clock has lowered the coverage.
-  const bool deleted = keeping.TakeHasDeleted();
+  const bool deleted = std::exchange(cut.deleted, false);
   // The coverage of a busy node rises and falls with each expiry. Only a
   // recovery or a large loss deserves another warning.
   if (coverage >= limits.age || (deleted && lost >= half)) {

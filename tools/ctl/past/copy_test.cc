@@ -171,7 +171,11 @@ TEST(PastCopyTest, BeginsLaterOrReportsAGapWhenFilesExpire) {
       const Index first = busy.Read("d").ranges().front().first;
       const Index last = busy.last;
       ASSERT_GT(first, Index(0));
+      const std::string segment =
+          "c/wal/" + ArchiveView(&busy.disk).List("d/wal").value()[0] + ".old";
+      bool has_first = false;  // The first segment follows the first snapshot.
       busy.At(step, [&] {
+        has_first = busy.disk.Peek(segment).has_value();
         if (all) busy.free = 0;
         busy.Rounds(1);
       });
@@ -184,7 +188,7 @@ TEST(PastCopyTest, BeginsLaterOrReportsAGapWhenFilesExpire) {
       EXPECT_GE(copy.ranges().back().committed, last);
       // Only expiry before the first listing may go unreported.
       const Index begins = copy.ranges().front().first;
-      if (loss == Loss::kNone && losses.size() > 1) {
+      if (has_first || (loss == Loss::kNone && losses.size() > 1)) {
         EXPECT_EQ(begins, first);
       }
     }
