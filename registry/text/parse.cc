@@ -60,7 +60,7 @@ int64_t NanosecondsOfUnit(std::string_view word) {
       {"m min mins minute minutes", 60 * kSecondNanos},
       {"h hr hrs hour hours", 3'600 * kSecondNanos},
       {"d day days", 86'400 * kSecondNanos},
-      {"w week weeks", 7 * 86'400 * kSecondNanos}};
+      {"w week weeks", 604'800 * kSecondNanos}};
   if (word == "M") return 0;
   for (auto [names, nanoseconds] : kUnits) {
     for (; !names.empty(); TakeAny(&names, kBlanks)) {

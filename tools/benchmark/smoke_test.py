@@ -108,7 +108,8 @@ class SmokeTest(unittest.TestCase):
     def test_past(self) -> None:
         output = self.finish(self.start("--only=past"), 0)
         for baseline in ("`past_mib = 0`", "the same", "a node's start", "a tenth"):
-            rows = re.findall(rf"{POSITIVE} \| {baseline}: {POSITIVE}", output)
+            result = rf"{POSITIVE}(?: \(\S+\))?"  # Several samples have a range.
+            rows = re.findall(rf"{result} \| {baseline}: {POSITIVE}", output)
             self.assertEqual(len(rows), 2, output)
 
     def test_accounts_and_the_first_release(self) -> None:

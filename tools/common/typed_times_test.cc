@@ -138,7 +138,7 @@ TEST(ClockTimeTest, RandomSpellingsAreExact) {
     if (offset == "Z" || offset == " utc") zone = absl::UTCTimeZone();
     const std::string date = draw.Any({"", "%Y-%m-%d ", "%Y-%m-%dT"});
     const std::string text =
-        absl::FormatTime(date + clock + offset, time, zone);
+        absl::FormatTime(absl::StrCat(date, clock, offset), time, zone);
     // Any moment of the same day in the typed zone.
     const absl::Time now = absl::FromCivil(absl::ToCivilDay(time, zone), zone) +
                            absl::Seconds(draw.Below(86'400));
