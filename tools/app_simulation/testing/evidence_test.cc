@@ -291,7 +291,7 @@ TEST(ScenarioTest, WhatCannotRunAsWrittenFailsWithItsCause) {
       {string("#\0 \0", 4), "UTF-16"},
       {"at 1s\xc2\xa0Kill program=a", "no-break space"},
       {"at 1.5 Kill program=a", "with the unit"},
-      {"at 1w Kill program=a", "with the unit"},
+      {"at 1y Kill program=a", "with the unit"},
       {"at -1s Kill program=a", "negative"},
       {"at 1s Kill program=a length=5", "wants a time"},
       {"at 1s Kill", "a name is missing"},
