@@ -46,25 +46,24 @@ class PastWorkload : public ProgramWorkload {
 };
 
 const bool kPastWorkload = RegisterWorkload(
-    "past",
-    {
-        .options =
-            {
-                {"expires"},  // An archive keeps only `age_s`.
-                {"age_s", 20, 86'400, 3, 40},
-                {"small"},  // An archive keeps only `kib`.
-                {"kib", 20, 1'024, 1, 60},
-                {"clock_jumps"},  // See archive_keeper.h.
-                {.name = "power_cuts", .most_drawn = 0},
-                // The limit follows the size of the state.
-                {.name = "elastic", .most_drawn = 0, .drawn_apart = true},
-                {.name = "patient", .most_drawn = 0, .drawn_apart = true},
-            },
-        .needs = "actors",
-        .processes = [](auto& scenario,
-                        auto&) { return 1 + scenario.config.nodes; },
-        .make = MakeWorkload<PastWorkload>,
-    });
+    "past", {
+                .options =
+                    {
+                        {"expires"},  // An archive keeps only `age_s`.
+                        {"age_s", 20, 86'400, 3, 40},
+                        {"small"},  // An archive keeps only `kib`.
+                        {"kib", 20, 1'024, 1, 60},
+                        {"clock_jumps"},  // See archive_keeper.h.
+                        {.name = "power_cuts", .most_drawn = 0},
+                        // The limit follows the size of the state.
+                        {.name = "elastic", .drawn_apart = true},
+                        {.name = "patient", .drawn_apart = true},
+                    },
+                .needs = "actors",
+                .processes = [](auto& scenario,
+                                auto&) { return 1 + scenario.config.nodes; },
+                .make = MakeWorkload<PastWorkload>,
+            });
 
 }  // namespace
 }  // namespace raregistry::sim
