@@ -56,6 +56,7 @@ absl::Status Import::ReadAll() {
       NoteMessage(line);
     } else if (entry.kind.has_value()) {
       ++kind_lines_;
+      messages_.NoteRegistry(entry);
       if (seen.emplace(entry.registry, entry.kind).second) {
         first_.push_back(line);
       }

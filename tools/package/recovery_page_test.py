@@ -81,6 +81,9 @@ waiting() { registryctl messages list accounts | grep -c $1; }
 registryctl messages discard accounts
 registryctl import lost.jsonl --add-messages
 [ "$(waiting deposit)" = 0 ]
+# An export of the same age with other contents is refused.
+sed s/deposit/refund/ lost.jsonl >other.jsonl
+[[ "$(registryctl import other.jsonl --add-messages 2>&1)" = *"export again"* ]]
 """
 # What must hold after the block that ends with these words.
 AFTER = {

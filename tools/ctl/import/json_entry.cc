@@ -146,10 +146,18 @@ absl::StatusOr<ImportLine> ReadKind(const Json& object) {
   if (kind != "unique" && kind != "duplicate") {
     return Invalid("\"kind\" must be \"unique\" or \"duplicate\"");
   }
-  return ImportLine{.registry = *std::move(name),
-                    .kind = kind == "unique"
-                                ? registry::RegistryKind::kUnique
-                                : registry::RegistryKind::kDuplicate};
+  ImportLine line{.registry = *std::move(name),
+                  .kind = kind == "unique"
+                              ? registry::RegistryKind::kUnique
+                              : registry::RegistryKind::kDuplicate};
+  if (const auto count = object.find("imported_before");
+      count != object.end()) {
+    if (!count->is_number_unsigned()) {
+      return Invalid("\"imported_before\" must be a number of messages");
+    }
+    line.imported_before = count->get<uint64_t>();
+  }
+  return line;
 }
 
 absl::Status ReadField(const Json& json, const char* field, std::string* out) {
@@ -231,8 +239,8 @@ absl::StatusOr<ImportLine> ReadMessage(const Json& object) {
 
 absl::StatusOr<ImportLine> ReadFields(const Json& object) {
   if (!object.is_object()) return Invalid("not a JSON object");
-  if (object.size() == 2 && object.contains("kind") &&
-      object.contains("registry")) {
+  if (object.size() == 2 + object.count("imported_before") &&
+      object.contains("kind") && object.contains("registry")) {
     return ReadKind(object);
   }
   const bool record = object.contains("record");

@@ -23,14 +23,16 @@ struct ImportLine {
   bool record = false;  // the value is then a string that is not empty
   std::optional<registry::ImportedMessage> message = {};  // it repeats `key`
   uint64_t discard_revision = 0;  // of a message; see MessageLine
+  // With `kind`: ImportedMessageCount of the type when its past was exported.
+  std::optional<uint64_t> imported_before = {};
   bool operator==(const ImportLine&) const = default;
 };
 
 // Parses an object with exactly the fields registry, key and value, or registry
-// and kind. A record has the field record instead of value, and a message has
-// the fields of MessageLine. A value is a string, an integer, or JsonWriter's
-// form of other bytes and numbers. `line` is the object's first line, and an
-// error begins with a line number.
+// and kind and optionally imported_before. A record has the field record
+// instead of value, and a message has the fields of MessageLine. A value is a
+// string, an integer, or JsonWriter's form of other bytes and numbers. `line`
+// is the object's first line, and an error begins with a line number.
 absl::StatusOr<ImportLine> ParseImportLine(const std::string& object,
                                            size_t line = 1);
 

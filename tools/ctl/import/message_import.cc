@@ -35,6 +35,18 @@ bool ReadFailed(const registry::ReadReply& reply) {
 
 }  // namespace
 
+uint64_t ImportedMessageCount(const registry::ReadReply& metadata) {
+  uint64_t count = 0;
+  for (size_t i = 0; i < metadata.keys.size(); ++i) {
+    const auto* done = std::get_if<int64_t>(&metadata.registrations[i].value);
+    if (done != nullptr && *done > 0 &&
+        metadata.keys[i].starts_with(kImportProgressPrefix)) {
+      count += *done;
+    }
+  }
+  return count;
+}
+
 // FORMAT: a later release must derive the same key, or it would store the
 // messages of a repeated import again.
 std::string MessageImport::List::ProgressKey() const {
@@ -62,6 +74,15 @@ bool MessageImport::Note(const ImportLine& entry) {
   return ++list.size == 1;
 }
 
+// Of concatenated exports, the oldest counts.
+void MessageImport::NoteRegistry(const ImportLine& entry) {
+  if (entry.imported_before.has_value()) {
+    uint64_t& least =
+        imported_before_.try_emplace(entry.registry, UINT64_MAX).first->second;
+    least = std::min(least, *entry.imported_before);
+  }
+}
+
 std::optional<MessageImport::Problem> MessageImport::Check(Mode mode) {
   for (auto& [type, list] : lists_) {
     if (auto problem = CheckType(type, mode, &list)) {
@@ -87,6 +108,20 @@ std::optional<MessageImport::Problem> MessageImport::CheckHosts(
   return std::nullopt;
 }
 
+std::optional<MessageImport::Problem> MessageImport::CheckFresh(
+    const std::string& type, uint64_t by_others) const {
+  const auto known = imported_before_.find(type);
+  if (known == imported_before_.end() || by_others <= known->second) {
+    return std::nullopt;
+  }
+  return Problem{
+      Error::kConflict,
+      absl::StrCat("another file was imported into the actor type ", type,
+                   " after the state that this export has read, and a message "
+                   "in both files would run twice; export again from a running "
+                   "node, which omits what was imported, or pass --force")};
+}
+
 void MessageImport::Resume(uint64_t done, List* list) {
   --list->generation;
   list->done_before = done;
@@ -107,7 +142,12 @@ std::optional<MessageImport::Problem> MessageImport::CheckType(
     if (done.has_value()) {
       Resume(*done, list);
     }
-    return done == list->size ? std::nullopt : CheckHosts(type);
+    if (done == list->size) {
+      return std::nullopt;
+    }
+    const std::optional<Problem> stale =
+        CheckFresh(type, ImportedMessageCount(metadata) - done.value_or(0));
+    return stale.has_value() ? stale : CheckHosts(type);
   }
   if (auto problem = CheckHosts(type)) {
     return problem;

@@ -25,6 +25,9 @@ namespace raregistry::tools::registryctl {
 // The beginning of the keys of those metadata entries.
 inline constexpr char kImportProgressPrefix[] = "imported-messages-";
 
+// Returns how many messages all imports have stored, from a type's metadata.
+uint64_t ImportedMessageCount(const registry::ReadReply& metadata);
+
 class MessageImport {
  public:
   // All I/O. A failed request has its error in its response.
@@ -41,7 +44,8 @@ class MessageImport {
   enum class Mode : uint8_t {
     // Does not begin a list if its type already has messages.
     kDefault,
-    // Stores whatever part of a list no earlier import has stored.
+    // Stores whatever part of a list no earlier import has stored. Refuses an
+    // export of the past if another list was imported after it was made.
     kAdd,
     // Begins a list beside other messages, and imports a list again if all of
     // its messages are gone.
@@ -52,6 +56,8 @@ class MessageImport {
 
   // Returns true for the first message of its type.
   bool Note(const ImportLine& entry);
+  // Takes a line that has a registry's kind.
+  void NoteRegistry(const ImportLine& entry);
   // Refuses a type that has hosts, unless kAdd has nothing to store there. It
   // changes nothing in the cluster.
   std::optional<Problem> Check(Mode mode);
@@ -86,12 +92,16 @@ class MessageImport {
   std::optional<Problem> CheckType(const std::string& type, Mode mode,
                                    List* list);
   std::optional<Problem> CheckHosts(const std::string& type) const;
+  // `by_others` counts the messages that were imported from other lists.
+  std::optional<Problem> CheckFresh(const std::string& type,
+                                    uint64_t by_others) const;
   // Continues the latest generation, of which `done` messages are stored.
   void Resume(uint64_t done, List* list);
   std::optional<Problem> SendBatch(List* list);
 
   const Cluster cluster_;
-  std::map<std::string, List> lists_;  // by type
+  std::map<std::string, List> lists_;                // by type
+  std::map<std::string, uint64_t> imported_before_;  // by type
   uint64_t total_ = 0;
   uint64_t stored_ = 0;
   uint64_t already_there_ = 0;

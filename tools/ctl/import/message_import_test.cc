@@ -158,6 +158,7 @@ class MessageImportTest : public testing::Test {
     for (const NumberedLine& line : lines) {
       run.Note(line.entry);
     }
+    run.NoteRegistry({.registry = "t", .imported_before = imported_before_});
     auto problem = run.Check(mode_);
     const auto again = later.empty() ? lines : *MessagesIn(later);
     for (size_t i = 0; i < again.size() && !problem.has_value(); ++i) {
@@ -189,7 +190,28 @@ class MessageImportTest : public testing::Test {
   int batches_ = 0;
   int lost_ = 0;  // the batch whose response is lost
   Mode mode_ = Mode::kDefault;
+  std::optional<uint64_t> imported_before_;
 };
+
+TEST_F(MessageImportTest, AnExportFromBeforeAnotherImportIsRefused) {
+  mode_ = Mode::kAdd;
+  imported_before_ = 0;
+  lost_ = 1;
+  EXPECT_EQ(Import(Lines(200)), "1: ");
+  EXPECT_THAT(Import(Lines(3)), HasSubstr("export again"));
+  EXPECT_EQ(Import(Lines(200)), "72+128");
+  imported_before_ = 200;
+  lost_ = 3;
+  EXPECT_EQ(Import(Lines(130)), "1: ");
+  imported_before_ = 328;
+  EXPECT_EQ(Import(Lines(2)), "2+0");
+  // The third file has taken over the rest of the second.
+  imported_before_ = 200;
+  EXPECT_THAT(Import(Lines(130)), HasSubstr("export again"));
+  imported_before_ = 0;
+  EXPECT_EQ(Import(Lines(200)), "0+200");
+  EXPECT_EQ(stored_["t"].size(), 330u);
+}
 
 TEST_F(MessageImportTest, AResumedImportKeepsTheOrderAndAddsNothingTwice) {
   lost_ = 2;

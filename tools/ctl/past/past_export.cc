@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "raft/storage/format/snapshot_format.h"
 #include "tools/ctl/backup_output.h"
+#include "tools/ctl/import/message_import.h"
 #include "tools/ctl/import/message_line.h"
 #include "tools/ctl/past/discarded_messages.h"
 #include "tools/ctl/past/past_commands.h"
@@ -27,11 +28,15 @@ std::optional<int> CheckOutput(const Invocation& ctl, const TargetFile& target,
 }
 
 std::string RegistryLine(const registry::StateMachine& state,
-                         const std::string& type) {
+                         const std::string& type, bool messages) {
   const registry::Registry* found = state.FindRegistry(type);
   JsonWriter json;
   json.BeginObject().Key("registry").Text(type);
   json.Key("kind").Text(found != nullptr ? ToString(found->kind()) : "unique");
+  if (messages) {
+    json.Key("imported_before")
+        .Unsigned(ImportedMessageCount(state.Read(registry::Metadata{type})));
+  }
   return json.EndObject().Take();
 }
 
@@ -42,8 +47,8 @@ void AdviseOnImport(PastSource* source) {
   if (source->IsCurrent()) return;
   source->Say(
       "warning: --from may be out of date, as a copy or a stopped or cut-off "
-      "node is; a message that was imported or set again since would run "
-      "twice, so export from a healthy running member");
+      "node is; a timer that was set again since would be overwritten, so "
+      "export from a healthy running member");
 }
 
 int RunPastExport(Invocation* ctl) {
@@ -73,7 +78,7 @@ int RunPastExport(Invocation* ctl) {
     return *code;
   }
   PastOutput output(&source, path, &target);
-  std::string lines = RegistryLine(source.state(), type) + "\n";
+  std::string lines = RegistryLine(source.state(), type, messages) + "\n";
   absl::Status status;
   size_t count = 0;
   const auto print = [&](const std::string& line) {
