@@ -46,6 +46,7 @@ class UntilFlag {
   UntilFlag(Invocation* ctl, std::string help);
 
   bool given() const { return until_ || until_time_; }
+  bool is_revision() const { return until_.has_value() && !until_time_; }
   // The last revision to include. Requires given().
   absl::StatusOr<registry::Revision> In(PastSource* source) const;
 

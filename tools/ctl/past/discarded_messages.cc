@@ -71,6 +71,11 @@ std::optional<int> DiscardedMessages::Collect() {
   // Entries after --until may import a message, or set a timer again.
   const auto end = source_.Newest(/*strict=*/true);
   if (!end.ok()) return source_.Fail(end.status());
+  if (until_.is_revision() && last_ > *end) {
+    return source_.Fail(absl::OutOfRangeError(
+        absl::StrCat("--until is after the newest revision, ", end->value(),
+                     "; write a time with a colon, such as 14:30")));
+  }
   if (auto code = source_.Advance(
           *end, {std::bind_front(&DiscardedMessages::Before, this),
                  std::bind_front(&DiscardedMessages::After, this)})) {
@@ -157,7 +162,8 @@ void DiscardedMessages::OnDiscard(const registry::ResolveMessages& resolve,
   const std::string program = full_name.ends_with(']')
                                   ? full_name.substr(0, full_name.rfind('['))
                                   : full_name;
-  const bool wanted = WantsProgram(full_name);
+  const bool wanted = WantsProgram(full_name) &&
+                      writer_.Matches(state, command_->session, command_->by);
   // A cancellation counts even if it comes too late. Otherwise:
   //   an operator discards a charge by mistake
   //   the application cancels the charge, and is told that it is gone
@@ -171,8 +177,7 @@ void DiscardedMessages::OnDiscard(const registry::ResolveMessages& resolve,
       omitted_[key].insert(std::move(found));
     }
   }
-  const bool selected = wanted && revision <= last_ &&
-                        writer_.Matches(state, command_->session, command_->by);
+  const bool selected = wanted && revision <= last_;
   const bool after_import = std::ranges::any_of(
       state.Read(registry::Metadata{type()}).keys, [](const std::string& key) {
         return key.starts_with(kImportProgressPrefix);

@@ -137,7 +137,9 @@ TEST_F(PastTest, ExportsOnlyTheDiscardsOfRegistryctlByDefault) {
               registry::Error::kOk);
   };
   const registry::MessagePlace both = place("both");
-  Sh("for key in late both; do registryctl messages discard t $key; done");
+  Sh(R"(for key in late both; do
+          RAREGISTRY_MACHINE=n registryctl messages discard t $key
+        done)");
   cancel("bank[1]", place("app"));
   cancel("bank[2]", both);
   cancel("", place("unnamed"));
@@ -153,6 +155,9 @@ TEST_F(PastTest, ExportsOnlyTheDiscardsOfRegistryctlByDefault) {
   EXPECT_EQ(keys("--program=bank"), "app\n");
   EXPECT_EQ(keys("--program="), "unnamed\n");
   EXPECT_EQ(keys("--machine=m"), "early\n");
+  // A late cancellation from another machine also withholds its message.
+  EXPECT_EQ(keys("--all-programs --machine=n"), "late\n");
+  Expect(line + "--until=1430", "after the newest revision", 1);
   EXPECT_EQ(keys("--account=anonymous --prefix=l"), "late\n");
   EXPECT_EQ(keys("--account=other"), "\n");
   EXPECT_EQ(keys("--until=" + early), "early\n");
