@@ -177,8 +177,9 @@ class PastCopier {
     const auto is_segment = [](const std::string& name) {
       return name.ends_with(".wal");
     };
+    // A snapshot is not the oldest state while the first segment exists.
     return saved_.contains(SegmentFile(1)) ||
-           !std::ranges::all_of(saved_, is_segment);
+           (segments_.front() != 1 && !std::ranges::all_of(saved_, is_segment));
   }
 
   // A busy node does that every few seconds. The empty state takes the place of

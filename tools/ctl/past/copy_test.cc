@@ -196,6 +196,22 @@ TEST(PastCopyTest, BeginsLaterOrReportsAGapWhenFilesExpire) {
   }
 }
 
+TEST(PastCopyTest, BeginsLaterIfOnlyTheFirstSegmentExpires) {
+  BusyNode busy(2, 150'000);
+  ASSERT_EQ(busy.Read("d").ranges().front().first, Index(0));
+  const std::string snapshot =
+      ArchiveView(&busy.disk).List("d/snapshots").value()[0];
+  busy.disk.before = [&] {
+    if (busy.acted || !busy.disk.Peek("c/snapshots/" + snapshot + ".old")) {
+      return;
+    }
+    busy.acted = true;
+    EXPECT_TRUE(busy.disk.Remove("d/wal/000000000001.wal.old").ok());
+  };
+  EXPECT_EQ(busy.Copy().value().loss, Loss::kOldest);
+  busy.ExpectWhole(busy.Read("d").ranges().front().first, busy.last);
+}
+
 TEST(PastCopyTest, KeepsAUsablePartThatTheNodeHasDeleted) {
   BusyNode busy(8, 12'000);
   const registry::PastRange before = busy.Read("d").ranges().front();
