@@ -142,30 +142,29 @@ bool TakeEntry(raft::Bytes* block, UndoPlan* plan) {
   return false;
 }
 
-// `after_block` may remove what later entries cannot change.
-absl::StatusOr<UndoPlan> ScanPlan(
-    const PlanSource& read, const std::function<void(UndoPlan*)>& after_block) {
+// `after_block` may remove what later entries cannot change. After an error,
+// `plan` has the entries before it.
+absl::Status ScanPlan(const PlanSource& read, UndoPlan* plan,
+                      const std::function<void()>& after_block) {
   const absl::StatusOr<raft::Bytes> magic = read(0, kPlanMagic.size());
   if (!magic.ok()) return magic.status();
   if (magic->view() != kPlanMagic) {
     return absl::InvalidArgumentError(
         "the file is neither a plan nor an undo file");
   }
-  UndoPlan plan;
-  plan.intact_bytes = kPlanMagic.size();
+  plan->intact_bytes = kPlanMagic.size();
   while (true) {
-    absl::StatusOr<raft::Bytes> block = BlockAt(read, plan.intact_bytes);
+    absl::StatusOr<raft::Bytes> block = BlockAt(read, plan->intact_bytes);
     if (!block.ok()) return block.status();
     if (block->empty()) break;
     const size_t size = kBlockHeadBytes + block->size();
     while (!block->empty()) {
-      if (!TakeEntry(&*block, &plan)) return CorruptAfter(plan.intact_bytes);
+      if (!TakeEntry(&*block, plan)) return CorruptAfter(plan->intact_bytes);
     }
-    plan.intact_bytes += size;
-    after_block(&plan);
+    plan->intact_bytes += size;
+    after_block();
   }
-  if (absl::Status tail = CheckPlanTail(read, plan); !tail.ok()) return tail;
-  return plan;
+  return CheckPlanTail(read, *plan);
 }
 
 }  // namespace
@@ -181,10 +180,10 @@ absl::StatusOr<UndoPlan> DecodePlan(const raft::Bytes& file) {
     if (offset >= file.size()) return raft::Bytes();
     return file.Slice(offset, std::min(size, file.size() - offset));
   };
-  absl::StatusOr<UndoPlan> plan = ScanPlan(read, [](UndoPlan*) {});
-  if (plan.ok()) {
-    plan->id = PlanDigest(file.view().substr(0, plan->intact_bytes));
-  }
+  UndoPlan plan;
+  const absl::Status status = ScanPlan(read, &plan, [] {});
+  if (!status.ok()) return status;
+  plan.id = PlanDigest(file.view().substr(0, plan.intact_bytes));
   return plan;
 }
 
@@ -202,9 +201,11 @@ absl::StatusOr<UndoPlan> VisitPlan(const PlanSource& read,
     }
     plan->finished.clear();
   };
-  absl::StatusOr<UndoPlan> plan = ScanPlan(
-      read, [&flush](UndoPlan* so_far) { flush(so_far, /*at_end=*/false); });
-  if (plan.ok()) flush(&*plan, /*at_end=*/true);
+  UndoPlan plan;
+  const absl::Status status =
+      ScanPlan(read, &plan, [&] { flush(&plan, /*at_end=*/false); });
+  flush(&plan, /*at_end=*/true);
+  if (!status.ok()) return status;
   return plan;
 }
 

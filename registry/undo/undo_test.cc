@@ -328,6 +328,20 @@ TEST_F(UndoTest, VisitsEachBatchBeforeItReadsFurther) {
   EXPECT_GE(visits, 45U);
 }
 
+TEST_F(UndoTest, VisitsUncertainStepsBeforeAnError) {
+  Apply(plan_, &undo_);
+  size_t visits = 0;
+  const size_t saved = undo_.rfind("new") + 3;  // the end of the saved values
+  const auto plan = VisitPlan(
+      [&](uint64_t offset, size_t size) -> absl::StatusOr<Bytes> {
+        if (offset >= saved) return absl::UnknownError("disk");
+        return Bytes(undo_.substr(offset, size));
+      },
+      [&](const auto&...) { ++visits; });
+  EXPECT_EQ(plan.status().message(), "disk");
+  EXPECT_EQ(visits, 3U);
+}
+
 TEST_F(UndoTest, FindsAnIntactBlockFarBehindACorruptBlock) {
   Put("a", std::string(kValueBytesMax, 'x'));
   Put("c", std::string(kValueBytesMax, 'x'));
