@@ -162,13 +162,13 @@ void DiscardedMessages::OnDiscard(const registry::ResolveMessages& resolve,
   const std::string program = full_name.ends_with(']')
                                   ? full_name.substr(0, full_name.rfind('['))
                                   : full_name;
-  const bool wanted = WantsProgram(full_name) &&
-                      writer_.Matches(state, command_->session, command_->by);
+  const bool selected = WantsProgram(full_name) && revision <= last_ &&
+                        writer_.Matches(state, command_->session, command_->by);
   // A cancellation counts even if it comes too late. Otherwise:
   //   an operator discards a charge by mistake
   //   the application cancels the charge, and is told that it is gone
   //   the operator imports the charge, and it runs
-  if (!wanted && program != kOperatorProgram) {
+  if (!selected && program != kOperatorProgram) {
     for (const auto& [key, id] : resolve.messages) {
       if (!selected_.contains(key)) continue;
       auto found = selected_[key].extract(id);
@@ -177,7 +177,6 @@ void DiscardedMessages::OnDiscard(const registry::ResolveMessages& resolve,
       omitted_[key].insert(std::move(found));
     }
   }
-  const bool selected = wanted && revision <= last_;
   const bool after_import = std::ranges::any_of(
       state.Read(registry::Metadata{type()}).keys, [](const std::string& key) {
         return key.starts_with(kImportProgressPrefix);

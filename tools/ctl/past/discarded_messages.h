@@ -24,8 +24,8 @@ class DiscardedMessages {
   struct Discard {
     registry::ActorMessage message;
     std::string program;  // without the process ID; empty if unknown
-    // Of the discard, or 0 if the type had seen no import by then. Release
-    // 1.6 refuses this field, and only a repeated recovery needs it.
+    // Of the discard, or 0 if the type had seen no import by then. Only a
+    // repeated recovery needs it.
     registry::Revision revision;
   };
   // The order of the IDs is the order of each queue.

@@ -47,8 +47,9 @@ void AdviseOnImport(PastSource* source) {
   if (source->IsCurrent()) return;
   source->Say(
       "warning: --from may be out of date, as a copy or a stopped or cut-off "
-      "node is; a timer that was set again since would be overwritten, so "
-      "export from a healthy running member");
+      "node is; a message that was imported since would run twice unless you "
+      "import with --add-messages, and a timer that was set again would be "
+      "overwritten, so export from a healthy running member");
 }
 
 int RunPastExport(Invocation* ctl) {

@@ -140,6 +140,7 @@ TEST_F(PastTest, ExportsOnlyTheDiscardsOfRegistryctlByDefault) {
   Sh(R"(for key in late both; do
           RAREGISTRY_MACHINE=n registryctl messages discard t $key
         done)");
+  const std::string late = Number("registryctl registries", "revision");
   cancel("bank[1]", place("app"));
   cancel("bank[2]", both);
   cancel("", place("unnamed"));
@@ -157,6 +158,7 @@ TEST_F(PastTest, ExportsOnlyTheDiscardsOfRegistryctlByDefault) {
   EXPECT_EQ(keys("--machine=m"), "early\n");
   // A late cancellation from another machine also withholds its message.
   EXPECT_EQ(keys("--all-programs --machine=n"), "late\n");
+  EXPECT_EQ(keys("--all-programs --until=" + late), "early late\n");
   Expect(line + "--until=1430", "after the newest revision", 1);
   EXPECT_EQ(keys("--account=anonymous --prefix=l"), "late\n");
   EXPECT_EQ(keys("--account=other"), "\n");
@@ -179,7 +181,7 @@ TEST_F(PastTest, RecoversAMessageThatWasDiscardedAgain) {
         registryctl send t a pay
         registryctl messages discard t)");
   Expect(recover, "stored 1 message");
-  Sh("if grep discard_revision m; then false; fi");  // Release 1.6 can read it.
+  Sh("if grep discard_revision m; then false; fi");
   Sh("registryctl messages discard t");
   Expect("registryctl import m --add-messages", "make a new file");
   Expect(recover, "stored 1 message");
