@@ -13,6 +13,9 @@
 #include "net/runtime/simulation_events.h"
 #include "net/tls/program_tls.h"
 
+// Only raregistry-simulation and the library's tests define this function.
+extern "C" [[gnu::weak]] bool raregistry_own_calls_use_socket();
+
 namespace raregistry {
 inline namespace v1 {
 namespace internal {
@@ -80,6 +83,10 @@ Background::Background(const registry::ProgramOptions& options,
   link_.SetActorAdmission([this](registry::ConnectionId connection) {
     return AdmissionOf(connection).admitted ? "" : kRelayedCallRefused;
   });
+  if (raregistry_own_calls_use_socket != nullptr &&
+      raregistry_own_calls_use_socket()) {
+    link_.KeepOwnCallsOnSocket();
+  }
   static_cast<void>(transport_.Start(&turns_));  // it listens nowhere yet
 }
 

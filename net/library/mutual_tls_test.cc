@@ -51,6 +51,7 @@ TEST_F(MutualTlsTest, AServerSeesTheNamesOfEachCaller) {
   for (const char* key : {"now", "later"}) {
     EXPECT_EQ(*ann.Unique("r").Call(key, ""), "spiffe://x/ann;10.0.0.7;");
     EXPECT_EQ(*bob.Unique("r").Call(key, ""), "bob.example;");
+    EXPECT_EQ(*server.Unique("r").Call(key, ""), "server.example;");
   }
 }
 

@@ -1,5 +1,6 @@
 #include "net/library/server_for_tests.h"
 
+#include <cstdlib>
 #include <filesystem>
 #include <optional>
 #include <thread>
@@ -138,3 +139,8 @@ void ServerForTests::AllowOnly(const std::string& grant) {
 }
 
 }  // namespace raregistry
+
+// With this variable, a Client's calls to itself stay on the socket.
+extern "C" bool raregistry_own_calls_use_socket() {
+  return std::getenv("OWN_CALLS_USE_SOCKET") != nullptr;
+}

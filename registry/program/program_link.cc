@@ -23,13 +23,13 @@ auto PassTo(ProgramLink* link) {
 ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
                          raft::Time now, Told told)
     : told_(std::move(told)),
-      transport_(transport),
+      calls_transport_(transport),
       now_(now),
       program_(options, now),
       members_(program_.client().options(), transport, PassTo(this)),
-      hosts_(options.client.nonce, transport, PassTo(this)),
+      hosts_(options.client.nonce, &calls_transport_, PassTo(this)),
       receiver_(
-          transport, now,
+          &calls_transport_, now,
           [this](const CallTicket& ticket, CallRequest request) {
             OnRequest(ticket, std::move(request));
           },
@@ -74,7 +74,7 @@ HostConnections& ProgramLink::ConnectionsOf(ActorChannel channel) {
     actor_hosts_.push_back(std::make_unique<HostConnections>(
         HostIdentityOf(program_.client().options().nonce) + "/" +
             std::to_string(actor_hosts_.size()),
-        transport_, forward));
+        &calls_transport_, forward));
     actor_hosts_.back()->OnTime(now_);
   }
   return *actor_hosts_[static_cast<size_t>(channel)];
@@ -96,6 +96,10 @@ void ProgramLink::Do(ProgramEvent event) {
 void ProgramLink::Step(ProgramEvent&& event) {
   if (std::holds_alternative<HostActors>(event)) {
     receiver_.set_identity(HostIdentityOf(program_.client().options().nonce));
+  } else if (const auto* listening = std::get_if<Listening>(&event)) {
+    if (own_calls_skip_socket_ && !listening->address.empty()) {
+      calls_transport_.set_address(listening->address);
+    }
   } else if (const auto* end = std::get_if<EndProgram>(&event)) {
     end_by_ = end->deadline;
     hosts_.StopPacing();
@@ -158,6 +162,7 @@ void ProgramLink::OnTime(raft::Time now) {
 }
 
 void ProgramLink::OnAccepted(ConnectionId connection, Listener listener) {
+  calls_transport_.OnAccepted(connection);
   receiver_.OnAccepted(connection, listener);
 }
 
@@ -168,6 +173,11 @@ void ProgramLink::OnOpened(ConnectionId connection) {
 }
 
 void ProgramLink::OnBytes(ConnectionId connection, std::string_view bytes) {
+  calls_transport_.OnBytes(connection, bytes);
+  PassBytes(connection, bytes);
+}
+
+void ProgramLink::PassBytes(ConnectionId connection, std::string_view bytes) {
   if (members_.Owns(connection)) {
     members_.OnBytes(connection, bytes);
   } else if (hosts_.Owns(connection)) {
@@ -179,6 +189,7 @@ void ProgramLink::OnBytes(ConnectionId connection, std::string_view bytes) {
 }
 
 void ProgramLink::OnClosed(ConnectionId connection) {
+  calls_transport_.OnClosed(connection);
   members_.OnClosed(connection);
   hosts_.OnClosed(connection);
   for (const auto& hosts : actor_hosts_) hosts->OnClosed(connection);
@@ -192,7 +203,18 @@ void ProgramLink::OnRefused(ConnectionId connection) {
   OnClosed(connection);
 }
 
+// Only one round is delivered, so that the program's own calls cannot prolong a
+// turn without end.
 void ProgramLink::OnTurnEnd() {
+  Flush();
+  if (!calls_transport_.HasQueued()) return;
+  calls_transport_.Deliver([this](ConnectionId id, std::string_view bytes) {
+    PassBytes(id, bytes);
+  });
+  Flush();
+}
+
+void ProgramLink::Flush() {
   bool slow = hosts_.TakeSlowTransfer();
   for (const auto& hosts : actor_hosts_) slow |= hosts->TakeSlowTransfer();
   if (receiver_.TakeSlowTransfer() || slow) Do(SlowCallAdvanced{});
@@ -207,6 +229,7 @@ raft::Time ProgramLink::LingerUntil() const {
 }
 
 raft::Time ProgramLink::NextDeadline() const {
+  if (calls_transport_.HasQueued()) return now_;
   const bool lingers = program_.ended() && !ended();
   return std::min(lingers ? LingerUntil() : program_.NextDeadline(),
                   receiver_.NextDeadline());

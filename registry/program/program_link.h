@@ -18,6 +18,7 @@
 #include "registry/calls/calls_receiver.h"
 #include "registry/calls/host_connections.h"
 #include "registry/client/member_connections.h"
+#include "registry/program/own_connections.h"
 #include "registry/program/program.h"
 #include "registry/protocol/transport.h"
 
@@ -64,6 +65,7 @@ class ProgramLink : public TransportHandler {
   std::string AddressOf(LinkId link) const { return members_.AddressOf(link); }
   // The total size of the connection tables.
   size_t entries() const { return members_.entries() + hosts_.entries(); }
+  const OwnConnections& own_connections() const { return calls_transport_; }
   const CallsReceiver& receiver() const { return receiver_; }
   // For checkers: called after each Program::Step.
   using Observer =
@@ -73,16 +75,22 @@ class ProgramLink : public TransportHandler {
   // empty string to admit them. Its result for one connection must not change.
   using ActorAdmission = std::function<std::string(ConnectionId)>;
   void SetActorAdmission(ActorAdmission admission);
+  // For tests, before the first event: the program's calls to itself stay on
+  // the socket, as they would if it were two programs.
+  void KeepOwnCallsOnSocket() { own_calls_skip_socket_ = false; }
 
  private:
   raft::Time LingerUntil() const;
   void Step(ProgramEvent&& event);
   void Perform(ProgramEffect* effect);
   void OnRequest(const CallTicket& ticket, CallRequest&& request);
+  void PassBytes(ConnectionId connection, std::string_view bytes);
+  void Flush();
   HostConnections& ConnectionsOf(ActorChannel channel);
 
   const Told told_;
-  Transport* const transport_;
+  OwnConnections calls_transport_;
+  bool own_calls_skip_socket_ = true;
   raft::Time now_;
   raft::Time end_by_;
   Program program_;

@@ -40,6 +40,7 @@ class ActorsWorkload : public ProgramWorkload {
                   .subscriptions = spec.Has("subscriptions"),
                   .full_hosts = spec.Has("full_hosts"),
                   .reports = spec.Has("reports"),
+                  .own_calls = spec.Has("own_calls"),
                   .accounts = host->scenario.config.accounts,
                   .memory = host->scenario.config.bounds.memory,
                   .other_grants = GrantsOfOthers(host->scenario, spec.name)}),
@@ -182,6 +183,8 @@ const bool kActorsWorkload = RegisterWorkload(
                 {.name = "full_hosts", .most_drawn = 0, .drawn_apart = true},
                 // Hosts report to the nodes' meters. See top_viewer.h.
                 {.name = "reports", .most_drawn = 0, .drawn_apart = true},
+                // In half of their lives, calls to themselves skip the socket.
+                {.name = "own_calls", .drawn_apart = true},
             },
         .registries = {kDurableType, kDurableHosts, kVolatileType,
                        kVolatileHosts, kJobs},

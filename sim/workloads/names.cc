@@ -59,6 +59,7 @@ class NamesWorkload : public ProgramWorkload {
                            registry::kHistoryBytes,
           .updates = updates_ ? &update_rules_ : nullptr,
           .cancels_monitors = spec.Has("cancels"),
+          .own_calls = spec.Has("own_calls"),
           .is_gone = std::bind_front(&NamesWorkload::IsGone, this, i)};
       programs_.push_back(host->Add(
           process, std::make_unique<NameClient>(host, process, &call_rules_,
@@ -135,6 +136,8 @@ const bool kNamesWorkload = RegisterWorkload(
                 {"long_lease_ms", 0, kLongLeaseMsMax, 0, 1'500},
                 // They cancel some of their monitors.
                 {.name = "cancels", .drawn_apart = true},
+                // In half of their lives, calls to themselves skip the socket.
+                {.name = "own_calls", .drawn_apart = true},
             },
         .registries = {kUniqueNames, kDuplicateNames, kServers, kRenewed},
         .processes = [](auto&, auto& spec) { return spec.Get("programs") + 1; },

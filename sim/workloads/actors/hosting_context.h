@@ -36,6 +36,7 @@ struct HostingOptions {
   bool subscriptions = false;
   bool full_hosts = false;
   bool reports = false;
+  bool own_calls = false;  // may skip the socket
   bool accounts = false;
   uint64_t memory = 0;  // of the smallest member; 0 means no limit
   std::vector<registry::Grant> other_grants;  // that other workloads need

@@ -88,6 +88,7 @@ struct NameClientOptions {
   bool small_history = false;      // see JudgeIdentities
   UpdateRules* updates = nullptr;  // null: it waits for no update
   bool cancels_monitors = false;
+  bool own_calls = false;  // may skip the socket
   // Whether this program's machine can tell that the process has exited.
   std::function<bool(std::string_view life)> is_gone;
 };

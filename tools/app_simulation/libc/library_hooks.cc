@@ -42,6 +42,11 @@ INTERPOSE(bool, raregistry_repeats_handlers) {
   return self != nullptr && kernel->actor_faults.RepeatsHandlers();
 }
 
+// Each Client asks once.
+INTERPOSE(bool, raregistry_own_calls_use_socket) {
+  return self != nullptr && kernel->scheduler.draws().Chance(500'000);
+}
+
 INTERPOSE(void, raregistry_handler_repeats) { kernel->actor_faults.OnRepeat(); }
 
 INTERPOSE(bool, raregistry_postpones_messages, const char* actor) {
