@@ -12,6 +12,7 @@ namespace raregistry::registry {
 namespace {
 
 constexpr raft::Duration kFailureReportTimeout = raft::Millis(4'000);
+constexpr raft::Duration kClientTickInterval = raft::Millis(1);
 
 ClientOptions OptionsOf(ClientOptions options) {
   options.open_session = false;
@@ -45,6 +46,7 @@ Program::Program(ProgramOptions options, raft::Time now)
     : options_(std::move(options)),
       now_(now),
       client_(OptionsOf(options_.client), now),
+      client_now_(now),
       names_(now, {EndsWithConnection(0), EndsWithConnection(1)}),
       calls_(now, options_.calls),
       // A view counts as current as long as a lease after the last answer.
@@ -63,8 +65,8 @@ void Program::Step(ProgramEvent&& event, ProgramEffects* effects) {
 raft::Time Program::NextDeadline() const {
   if (stage_ == Stage::kEnded) return raft::Time::Never();
   if (!refused_.empty()) return now_;
-  raft::Time next = std::min(
-      {client_.NextDeadline(), calls_.NextDeadline(), sends_.NextDeadline()});
+  raft::Time next =
+      std::min({ClientDue(), calls_.NextDeadline(), sends_.NextDeadline()});
   if (stage_ < Stage::kLeaves) next = std::min(next, names_.NextDeadline());
   if (actors_.has_value() && stage_ < Stage::kLeaves) {
     next = std::min(next, actors_->NextDeadline());
@@ -77,16 +79,26 @@ raft::Time Program::NextDeadline() const {
 
 // ----------------------------------------------------------------- members
 
+raft::Time Program::ClientDue() const {
+  if (!client_due_.has_value()) client_due_ = client_.NextDeadline();
+  return *client_due_;
+}
+
+void Program::TickClient(ProgramEffects* effects) {
+  client_now_ = now_;
+  ToClient(raft::Tick{now_}, effects);
+}
+
 void Program::OnEvent(raft::Tick event, ProgramEffects* effects) {
   now_ = std::max(now_, event.now);
   for (CallDone& done : std::exchange(refused_, {})) {
     answers_.push_back(std::move(done));
   }
-  ToClient(event, effects);
-  if (stage_ < Stage::kLeaves) {
-    SeeSessions(effects);
-    ToNames(event, effects);
+  if (now_ - client_now_ >= kClientTickInterval || ClientDue() <= now_) {
+    TickClient(effects);
+    if (stage_ < Stage::kLeaves) SeeSessions(effects);
   }
+  if (stage_ < Stage::kLeaves) ToNames(event, effects);
   ToCalls(event, effects);
   if (actors_.has_value()) ToActors(event, effects);
   while (const StoreMessage* store = sends_.NextDue(now_)) {

@@ -74,6 +74,7 @@ void Program::SendReports(ProgramEffects* effects) {
   if (link == LinkId() || stage_ != Stage::kRuns) return;
   reports_at_ = now_ + raft::Millis(10);  // A busy program has many ticks.
   for (std::string& report : actors_->TakeReports(link)) {
+    client_due_.reset();
     client_.SendReport(std::move(report), &client_effects_);
   }
   OnClientEffects({}, effects);
