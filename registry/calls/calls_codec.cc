@@ -6,6 +6,7 @@
 #include "raft/base/digest.h"
 #include "raregistry/registry/calls/calls.pb.h"
 #include "registry/protocol/shortage.h"
+#include "registry/wire/proto_fields.h"
 
 namespace raregistry::registry {
 namespace {
@@ -29,6 +30,26 @@ bool Parse(std::string_view bytes, Wire* in) {
          in->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
 }
 
+// The usual messages need no generated object. That excludes requests to
+// actors, refusals that name a shortage, and long texts.
+template <typename Io>
+void MapRequest(Io& io, proto_fields::Ref<Io, CallRequest> request,
+                uint64_t& timeout_us) {
+  proto_fields::FieldsFromOne(io, request.id, request.process.session,
+                              request.process.local, request.text);
+  io.Field(6, timeout_us);
+}
+
+template <typename Io>
+void MapResponse(Io& io, proto_fields::Ref<Io, CallResponse> response) {
+  proto_fields::FieldsFromOne(io, response.id, response.outcome, response.text);
+}
+
+bool IsKnownOutcome(uint32_t outcome) {
+  return outcome >= static_cast<uint32_t>(CallOutcome::kReplied) &&
+         outcome <= static_cast<uint32_t>(CallOutcome::kUnchanged);
+}
+
 }  // namespace
 
 uint64_t DigestOfResponse(bool rejected, std::string_view text) {
@@ -49,6 +70,15 @@ std::string EncodeCallsHello(const CallsHello& hello) {
 }
 
 std::string EncodeCallRequest(CallRequest request, std::string buffer) {
+  if (!request.actor.has_value()) {
+    proto_fields::Writer writer;
+    auto timeout_us = static_cast<uint64_t>(request.timeout.value());
+    MapRequest(writer, request, timeout_us);
+    if (writer.ok()) {
+      buffer = writer.view();
+      return buffer;
+    }
+  }
   StackArena arena;
   auto& out = arena.New<wire::CallRequest>();
   out.set_id(request.id);
@@ -80,6 +110,11 @@ std::string EncodeCallRequest(CallRequest request, std::string buffer) {
 }
 
 std::string EncodeCallResponse(CallResponse response) {
+  if (response.outcome != CallOutcome::kFull) {
+    proto_fields::Writer writer;
+    MapResponse(writer, response);
+    if (writer.ok()) return std::string(writer.view());
+  }
   StackArena arena;
   auto& out = arena.New<wire::CallResponse>();
   out.set_id(response.id);
@@ -108,6 +143,14 @@ bool DecodeCallsHello(std::string_view bytes, CallsHello* hello) {
 }
 
 bool DecodeCallRequest(std::string_view bytes, CallRequest* request) {
+  if (bytes.size() <= proto_fields::Writer::kCapacity) {
+    proto_fields::Reader reader(bytes);
+    uint64_t timeout_us = 0;
+    *request = {};
+    MapRequest(reader, *request, timeout_us);
+    request->timeout = raft::Micros(static_cast<int64_t>(timeout_us));
+    if (reader.done()) return true;
+  }
   StackArena arena;
   auto& in = arena.New<wire::CallRequest>();
   if (!Parse(bytes, &in)) return false;
@@ -137,13 +180,17 @@ bool DecodeCallRequest(std::string_view bytes, CallRequest* request) {
 }
 
 bool DecodeCallResponse(std::string_view bytes, CallResponse* response) {
+  if (bytes.size() <= proto_fields::Writer::kCapacity) {
+    proto_fields::Reader reader(bytes);
+    *response = {.outcome = CallOutcome()};
+    MapResponse(reader, *response);
+    if (reader.done() && response->outcome != CallOutcome::kFull) {
+      return IsKnownOutcome(static_cast<uint32_t>(response->outcome));
+    }
+  }
   StackArena arena;
   auto& in = arena.New<wire::CallResponse>();
-  if (!Parse(bytes, &in) ||
-      in.outcome() < static_cast<uint32_t>(CallOutcome::kReplied) ||
-      in.outcome() > static_cast<uint32_t>(CallOutcome::kUnchanged)) {
-    return false;
-  }
+  if (!Parse(bytes, &in) || !IsKnownOutcome(in.outcome())) return false;
   response->id = in.id();
   response->outcome = static_cast<CallOutcome>(in.outcome());
   response->text = std::move(*in.mutable_text());
