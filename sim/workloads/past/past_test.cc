@@ -12,7 +12,12 @@ namespace {
 TEST(PastWorldTest, KeepsReadsAndRestoresUnderFaults) {
   std::map<std::string, uint64_t> counts;
   for (uint64_t seed = 1; seed <= 10; ++seed) {
-    const SimulationResult result = Simulate(DrawWorld("past", {.seed = seed}));
+    Scenario scenario = DrawWorld("past", {.seed = seed});
+    for (WorkloadSpec& spec : scenario.workloads) {
+      // The next test has these two rules.
+      if (spec.name == "past") spec.Set("elastic", 0).Set("patient", 0);
+    }
+    const SimulationResult result = Simulate(scenario);
     for (const Violation& violation : result.violations) {
       ADD_FAILURE() << "seed " << seed << ": " << violation.text;
     }
