@@ -242,6 +242,10 @@ class DueRequests::Examination {
     withheld_ = false;
     for (size_t n = 0; next != actors.end(); ++n, ++scanned_) {
       if (hosts_.empty()) {
+        // The offered actors stay in the line until their Take commits.
+        if (n > 0 && view_.raft.config().behavior.exempts_actor_work()) {
+          cursor = next->first;
+        }
         if (n > 0 && type_.rotation % kExaminationsPerRewind == 0) cursor = {};
         return;
       }

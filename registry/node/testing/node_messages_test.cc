@@ -244,6 +244,21 @@ TEST_F(NodeMessagesTest, ALongLineIsOfferedOldestFirstWithoutPauses) {
   }
 }
 
+// No Take commits here, as on a slow disk. Every eighth offer starts again.
+TEST_F(NodeMessagesTest, TheNextOfferContinuesBehindOneThatIsNotTakenYet) {
+  for (int i = 0; i < 700; ++i) {
+    Ask(a, SendToActor{"t", std::to_string(i), "m"});
+    world.Settle();
+  }
+  ActorKeys firsts;
+  for (int offer = 0; offer < 9; ++offer) {
+    firsts.push_back(Offered(AskDue(offer % 2 == 0 ? a : b)).at(0));
+    world.Run(raft::Millis(11));
+  }
+  EXPECT_EQ(firsts, (ActorKeys{"0", "64", "128", "192", "256", "320", "384",
+                               "448", "0"}));
+}
+
 TEST_F(NodeMessagesTest, ReturnedMessagesKeepWaitingForAnotherHost) {
   Write(a, SendToActor{"t", "k", "m"});
   const uint64_t due = AskDue(b);

@@ -55,6 +55,32 @@ TEST_F(QuickMessages, AreTakenInWholeOffers) {
   EXPECT_EQ(takes, 1 + 4);
 }
 
+// The backlog grows throughout, so no scan reaches the end of the line. The
+// drained hosts ignore their offers, and the scan continues behind those.
+TEST_F(QuickMessages, ThatWereOfferedInVainDoNotStarveBehindABacklog) {
+  for (const size_t drained : {0, 1, 3}) {
+    SCOPED_TRACE(drained);
+    MessageScript script;
+    script.hosts.resize(2 + drained);
+    script.handle = [](Handler* handler) { handler->ms = 20; };
+    script.Play(4'000, [&](int ms) {
+      for (size_t host = 0; host < drained && ms == 500; ++host) {
+        script.Do(host, registry::DrainActors{registry::ActorHostId(1)});
+      }
+      for (int i = 0; i < 8; ++i) {
+        script.Send({"t", Key(ms + i), "", std::to_string(ms)});
+      }
+    });
+    const auto count_before = [&](int ms) {
+      return std::ranges::count_if(script.effects, [ms](const Effect& effect) {
+        return std::stoi(effect.request) < ms;
+      });
+    };
+    EXPECT_LT(count_before(4'000), 2'400);
+    EXPECT_EQ(count_before(1'000), 800);
+  }
+}
+
 TEST_F(QuickMessages, ThatHangBlockNoCallsToOtherActors) {
   hosts.resize(1);
   Burst(
