@@ -1,7 +1,11 @@
 // Servers that programs start under names, and calls to them from others.
+#include <linux/tcp.h>
+#include <netinet/in.h>
 #include <raregistry/client.h>
 
 #include <atomic>
+#include <cstdint>
+#include <cstdlib>
 #include <functional>
 #include <future>
 #include <latch>
@@ -151,6 +155,31 @@ TEST_F(CallsTest, ALongReplyEndsTheCallAlone) {
       << reply.error();
   EXPECT_EQ(names.Call("k", "throw").error().code, Code::kOutcomeUnknown);
   EXPECT_EQ(names.Call("k", "1000000")->size(), 1'000'000u);
+}
+
+uint64_t TcpBytesReceived() {
+  uint64_t bytes = 0;
+  for (int descriptor = 0; descriptor < 256; ++descriptor) {
+    tcp_info info{};
+    socklen_t size = sizeof info;
+    if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0) {
+      bytes += info.tcpi_bytes_received;
+    }
+  }
+  return bytes;
+}
+
+TEST_F(CallsTest, OwnCallsSkipTheSocket) {
+  Client client(OptionsOf());
+  const Held echo = client.Unique("r").Start(
+      "echo", [](const Message& message) { return std::string(message.text); });
+  const std::string text(50'000, 'x');
+  for (int i = 0; i < 40; ++i) {
+    const Result<std::string> reply = client.Unique("r").Call("echo", text);
+    ASSERT_TRUE(reply && *reply == text) << reply.error();
+  }
+  EXPECT_EQ(TcpBytesReceived() > 1'000'000,
+            std::getenv("OWN_CALLS_USE_SOCKET") != nullptr);
 }
 
 TEST_F(CallsTest, MessagesArriveInOrder) {

@@ -126,7 +126,6 @@ void OwnConnections::Deliver(const Received& received) {
         end.queue.substr(std::exchange(end.taken, 0)).swap(end.queue);
       }
     }
-    bytes_delivered_ += bytes.size();
     received(end.other, bytes);
     next = ends_.upper_bound(id);
   }

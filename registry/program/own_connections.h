@@ -45,7 +45,6 @@ class OwnConnections : public Transport {
   // `received` may open and close connections.
   void Deliver(const Received& received);
   size_t entries() const { return ends_.size(); }
-  uint64_t bytes_delivered() const { return bytes_delivered_; }
 
  private:
   // An end of a connection to this program. Until it responds, an accepted end
@@ -69,7 +68,6 @@ class OwnConnections : public Transport {
   Transport* const sockets_;
   std::string address_;
   std::map<ConnectionId, End> ends_;
-  uint64_t bytes_delivered_ = 0;
 };
 
 }  // namespace raregistry::registry

@@ -65,7 +65,6 @@ class ProgramLink : public TransportHandler {
   std::string AddressOf(LinkId link) const { return members_.AddressOf(link); }
   // The total size of the connection tables.
   size_t entries() const { return members_.entries() + hosts_.entries(); }
-  const OwnConnections& own_connections() const { return calls_transport_; }
   const CallsReceiver& receiver() const { return receiver_; }
   // For checkers: called after each Program::Step.
   using Observer =
