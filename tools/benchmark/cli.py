@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from benchmark import actors, bulk, cpu, features, latency, machine, peers, report
 from benchmark import bystander, fleet, holders, interference, messages, scaling
-from benchmark import library, past, subscriptions, throughput
+from benchmark import calls, erlang, library, past, subscriptions, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
 
@@ -30,7 +30,7 @@ SECTIONS = {
     "library": Section("Through the library", library.paths, short_samples=True),
     "writes": Section("The nodes' capacity for registrations", throughput.writes),
     "lookups": Section("The nodes' capacity for lookups", throughput.lookups),
-    "calls": Section("Calls by name", throughput.calls),
+    "calls": Section("Calls", calls.paths, short_samples=True),
     "actors": Section("Actors", actors.durable),
     "overload": Section("An overloaded actor", actors.overload),
     "messages": Section("Messages and timers", messages.transfers),
@@ -121,9 +121,10 @@ def _parser() -> argparse.ArgumentParser:
         "commit hash from testdata/released/README.md, or the path of a "
         "registryd",
     )
-    add("--peers", action="store_true", help="also run etcd and Redis")
+    add("--peers", action="store_true", help="also run etcd, Redis and Erlang")
     add("--etcd", type=_path, metavar="PATH", help="run this etcd, 3.5 or later")
     add("--redis", type=_path, metavar="PATH", help="run this redis-server, 7 or later")
+    add("--erlang", type=_path, metavar="PATH", help="run this erl, 25 or later")
     add = parser.add_argument_group("files").add_argument
     add(
         "--bin",
@@ -166,7 +167,8 @@ def parse(argv: list[str]) -> argparse.Namespace:
         args.sections = [one for name in names for one in GROUPS.get(name, [name])]
     if args.large and "large" not in args.sections:
         args.sections.append("large")
-    if args.baseline and args.only != "library" and "release" not in args.sections:
+    compares_itself = args.only in ("library", "calls", "timers")
+    if args.baseline and not compares_itself and "release" not in args.sections:
         args.sections.append("release")
     if "release" in args.sections and not args.baseline:
         parser.error("the section 'release' needs --baseline")
@@ -195,6 +197,7 @@ def _settings(args: argparse.Namespace) -> Settings:
         plot = pathlib.Path(tempfile.gettempdir(), plot.name)
     etcd = args.etcd or (args.peers and "etcd")
     redis = args.redis or (args.peers and "redis-server")
+    erl = args.erlang or (args.peers and "calls" in args.sections and "erl")
     binaries = args.bin or built
     return Settings(
         binaries=binaries,
@@ -205,6 +208,7 @@ def _settings(args: argparse.Namespace) -> Settings:
         smoke=args.smoke,
         redis=peers.find_redis(str(redis)) if redis else None,
         etcd=peers.find_etcd(str(etcd)) if etcd else None,
+        erlang=erlang.find_erlang(str(erl)) if erl else None,
         baseline=_find_release(args.baseline, binaries) if args.baseline else None,
         stops=args.stops,
         clients=args.clients,
@@ -221,7 +225,7 @@ def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     for section in ("snapshots", "watches", "holders", "servers"):
         programs[section] = "benchmark_clients"
     programs["bystander"] = "cost_load"
-    for section, program in programs.items():
+    for section, program in (*programs.items(), ("calls", "shared_actor_app")):
         if section in sections:
             settings.program(program)
     settings.program("registryctl")
@@ -255,6 +259,7 @@ def _print_method(settings: Settings, baseline: str | None) -> None:
         ("RaRegistry", f"{version}; source tree at commit {machine.commit()}"),
         ("etcd", settings.etcd.version if settings.etcd else "not run"),
         ("Redis", settings.redis.version if settings.redis else "not run"),
+        ("Erlang", settings.erlang.version if settings.erlang else "not run"),
     ]
     if baseline:
         rows.append(("Release", baseline))
@@ -270,11 +275,12 @@ def _print_method(settings: Settings, baseline: str | None) -> None:
     report.paragraph(
         f"The candidates of a comparison alternate in rounds: {settings.rounds} "
         f"in general, {settings.long_rounds} for bulk work and open loops. A sample "
-        f"lasts {settings.seconds:g} s, or half as long for the library, a single "
-        "client, TLS and embedded nodes. "
+        f"lasts {settings.seconds:g} s, or half as long for the library, calls, a "
+        "single client, TLS and embedded nodes. "
         "Each figure is a median, followed by the minimum and maximum; "
-        "a figure without a range is a single sample. Ratios are computed within each "
-        "round, so their median can differ from the ratio of the medians."
+        "a figure without a range is a single sample, and has no ratio. Ratios are "
+        "computed within each round, so their median can differ from the ratio of the "
+        "medians."
     )
     report.paragraph(
         "CPU time per request is the sum over all servers, plus that of the load "

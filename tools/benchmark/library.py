@@ -17,7 +17,7 @@ KEEP_ALIVE_SECONDS = fleet.LEASE_SECONDS / 3
 Rows = dict[str, dict[str, list[float]]]  # samples by measurement and system
 
 
-def _builds(settings: Settings) -> dict[str, bool]:
+def builds(settings: Settings) -> dict[str, bool]:
     """Maps each column to the argument `baseline` of Deployment."""
     return {OURS: False} | ({RELEASE: True} if settings.baseline_library else {})
 
@@ -55,7 +55,7 @@ class Systems:
         self.rows: Rows = {}
         self.clusters = {
             name: stack.enter_context(Deployment(settings, baseline=baseline))
-            for name, baseline in _builds(settings).items()
+            for name, baseline in builds(settings).items()
         }
         self._etcd = Etcd(stack, settings) if settings.etcd else None
         self._redis = Redis(stack, settings) if settings.redis else None
@@ -146,18 +146,18 @@ def _timer_rate(settings: Settings, baseline: bool, count: int) -> float:
             processes.wait_for(
                 f"{count:,} timers",
                 lambda: host.command("runs")["rings"] >= count,
-                interval=settings.seconds,  # Each poll pauses the handlers.
+                interval=0.1,
             )
-            end = due + host.command("runs")["latest"]
+            end = due + host.command("lateness")["latest"]
             host.kill()
     return count / (end - start)
 
 
 def _timers(settings: Settings) -> Rows:
-    count, builds = settings.names // 10, _builds(settings)
-    candidates = (partial(_timer_rate, settings, old, count) for old in builds.values())
-    samples = alternate(max(1, settings.rounds // 3), *candidates)
-    return {f"Timers/s, {count:,} due at once": dict(zip(builds, samples))}
+    count, systems = settings.names // 10, builds(settings)
+    rates = (partial(_timer_rate, settings, old, count) for old in systems.values())
+    samples = alternate(settings.long_rounds, *rates)
+    return {f"Timers/s, {count:,} due at once": dict(zip(systems, samples))}
 
 
 def _client_costs(settings: Settings, system: str, services: int) -> list[float]:
@@ -187,9 +187,9 @@ def _client_costs(settings: Settings, system: str, services: int) -> list[float]
 
 def _clients(settings: Settings) -> Rows:
     services = max(1, settings.clients // 10 // fleet.INSTANCES)
-    systems = [*_builds(settings), *([ETCD] if settings.etcd else [])]
+    systems = [*builds(settings), *([ETCD] if settings.etcd else [])]
     candidates = (partial(_client_costs, settings, one, services) for one in systems)
-    results = dict(zip(systems, alternate(max(1, settings.rounds // 2), *candidates)))
+    results = dict(zip(systems, alternate(settings.long_rounds, *candidates)))
     names = (
         "Nodes' CPU ms for a client's start",
         f"Nodes' CPU ms/s for {services * fleet.INSTANCES:,} idle clients",
@@ -200,11 +200,11 @@ def _clients(settings: Settings) -> Rows:
     }
 
 
-def _print(rows: Rows) -> None:
+def print_rows(rows: Rows) -> None:
     header = ["Measurement", OURS]
     lines = [[name, summary(row[OURS])] for name, row in rows.items()]
-    for other in (RELEASE, ETCD, REDIS):
-        if any(other in row for row in rows.values()):
+    for other in dict.fromkeys(system for row in rows.values() for system in row):
+        if other != OURS:
             header += [other, "Ratio"]
             for line, row in zip(lines, rows.values()):
                 if theirs := row.get(other):
@@ -217,9 +217,8 @@ def _print(rows: Rows) -> None:
 def paths(settings: Settings) -> None:
     report.paragraph(
         "Each load comes from one `raregistry::Client` of the shared library. A ratio "
-        "is the result divided by the column to the ratio's left. The timers get a "
-        "third of the rounds, and the last two rows get half. docs/performance.md "
-        "describes each row."
+        "is the result divided by the column to the ratio's left. The last three "
+        "rows get the rounds of bulk work. docs/performance.md describes each row."
     )
     if settings.baseline_library:
         report.paragraph("The release runs its own nodes and its own library.")
@@ -229,4 +228,4 @@ def paths(settings: Settings) -> None:
         systems = Systems(stack, settings)
         _lookups(systems, settings.keys)
         _writes(systems, settings)
-    _print(systems.rows | _timers(settings) | _clients(settings))
+    print_rows(systems.rows | _timers(settings) | _clients(settings))

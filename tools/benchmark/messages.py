@@ -5,7 +5,7 @@ import functools
 import time
 from collections.abc import Iterator
 
-from benchmark import cpu, processes, report
+from benchmark import cpu, library, processes, report
 from benchmark.actors import IN_FLIGHT, SMALL
 from benchmark.deployment import App, Deployment
 from benchmark.report import Comparison
@@ -16,10 +16,9 @@ TIMERS_PER_ACTOR = 100
 Bank = tuple[Deployment, App, App]  # a cluster, its host and its caller
 
 
-def _await_runs(host: App, kind: str, count: float) -> dict[str, float]:
+def _await_runs(host: App, kind: str, count: float) -> None:
     what = f"{count:,.0f} {kind}"
     processes.wait_for(what, lambda: host.command("runs")[kind] >= count)
-    return host.command("runs")
 
 
 @contextlib.contextmanager
@@ -72,7 +71,8 @@ def transfers(settings: Settings) -> list[Comparison]:
         for count in range(1, timers + 1):
             caller.command("run", "remind", f"1@{time.monotonic() + 0.1}", 1, 1, 0)
             time.sleep(0.12)
-            late = _await_runs(host, "rings", count)
+            _await_runs(host, "rings", count)
+        late = host.command("lateness")
     times = (number(1_000 * late[key]) for key in ("median", "earliest", "latest"))
     report.paragraph(
         f"A transfer is a call that debits one of {actors:,} actors, and a message "
@@ -91,7 +91,8 @@ def slow_handlers(settings: Settings) -> None:
         when = time.monotonic() + 2
         caller.command("run", "remind", f"1@{when}", count, IN_FLIGHT, 0)
         host.command("reset")
-        seconds = _await_runs(host, "rings", count)["latest"]
+        _await_runs(host, "rings", count)
+        seconds = host.command("lateness")["latest"]
     report.paragraph(
         f"One host has {2 * count:,} threads. The timers of {count} inactive actors "
         "become due at once."
@@ -118,36 +119,49 @@ def _measure_timers(settings: Settings, baseline: bool) -> dict[str, float]:
         full, applied = idle()
         time.sleep(10 * settings.seconds)
         entries = cluster.applied(cluster.leader()) - applied
-        when = time.monotonic() + 1 + due / 5_000
+        when = time.monotonic() + 2 + due / 2_500
         remind(due, 1, when)
         host.command("reset")
-        time.sleep(max(0, when - time.monotonic()))
-        calls = [0.0]
+
+        def write(actors: int, in_flight: int) -> float:
+            return caller.command("run", "fill", SMALL, actors, in_flight, 0)["seconds"]
+
+        write(1, 1)  # The measured calls find their actor active.
+        if (spare := when - time.monotonic()) < 0:
+            raise processes.BenchmarkError("the timers became due during their set-up")
+        time.sleep(spare)
+        calls = [write(1, 1)]
         while host.command("runs")["rings"] < due:
-            calls.append(caller.command("run", "fill", SMALL, 1, 1, 0)["seconds"])
             time.sleep(0.01)
-        seconds = time.monotonic() - when
+            calls.append(write(1, 1))
+        seconds = host.command("lateness")["latest"]
+        idle()
+        first_writes = write(due, IN_FLIGHT)
+    calls.sort()
     return {
         f"Bytes for each of {waiting:,} timers": (full - empty) * 1e6 / waiting,
         f"Log entries in {10 * settings.seconds:g} s while they wait": entries,
         f"Seconds until {due:,} simultaneous timers have fired": seconds,
-        "Calls meanwhile": len(calls) - 1,
-        "Slowest of those calls, ms": 1_000 * max(calls),
+        "Seconds for a first write to as many inactive actors": first_writes,
+        "Calls while the timers fire": len(calls),
+        "p50 of those calls, ms": 1_000 * calls[len(calls) // 2],
+        "p99 of those calls, ms": 1_000 * calls[len(calls) * 99 // 100],
+        "Slowest of those calls, ms": 1_000 * calls[-1],
     }
 
 
 def many_timers(settings: Settings) -> None:
-    ours = _measure_timers(settings, baseline=False)
-    header = ["Measurement", "Result"]
-    rows = [[name, number(value)] for name, value in ours.items()]
+    systems = {library.OURS: False}
     if settings.baseline:
-        header += ["Release", "Ratio"]
-        theirs = _measure_timers(settings, baseline=True)
-        for row, (name, value) in zip(rows, theirs.items()):
-            row += [number(value), number(ours[name] / value) if value else ""]
+        systems[library.RELEASE] = True
+    runs = (functools.partial(_measure_timers, settings, b) for b in systems.values())
+    rows: library.Rows = {}
+    for system, samples in zip(systems, alternate(settings.long_rounds, *runs)):
+        for name in samples[0]:
+            rows.setdefault(name, {})[system] = [sample[name] for sample in samples]
     report.paragraph(
         f"Each actor has {TIMERS_PER_ACTOR} waiting timers. Bytes are the growth of a "
         "node's resident set. Each due timer belongs to another inactive actor."
     )
     _describe_release(settings)
-    report.table(header, rows)
+    library.print_rows(rows)

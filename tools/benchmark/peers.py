@@ -60,7 +60,7 @@ def find_redis(name: str) -> Peer:
     return Peer(server, find_tool(str(driver), "peers"), version)
 
 
-def _start(
+def start_server(
     stack: contextlib.ExitStack, port: int | None, *argv: str
 ) -> subprocess.Popen[str]:
     """Starts a server in an empty directory, and waits until it listens on `port`."""
@@ -109,7 +109,7 @@ class Etcd:
             for n in range(3)
         }
         self.nodes = {
-            node: _start(stack, self._ports[node], *argv)
+            node: start_server(stack, self._ports[node], *argv)
             for node, argv in self._commands.items()
         }
 
@@ -124,7 +124,7 @@ class Etcd:
     def start_missing(self) -> None:
         # A node accepts nothing without a majority, so clients can fill its backlog.
         for node in self._commands.keys() - self.nodes.keys():
-            self.nodes[node] = _start(self._stack, None, *self._commands[node])
+            self.nodes[node] = start_server(self._stack, None, *self._commands[node])
         for node in self.nodes:
             self._status(node)
 
@@ -197,7 +197,7 @@ class Redis:
         [self.port] = free_ports(1)
         self._last_rates: dict[tuple[int, int], float] = {}
         flags = ["--bind", "127.0.0.1", "--port", str(self.port), "--save", ""]
-        self.pid = _start(stack, self.port, settings.redis.server, *flags).pid
+        self.pid = start_server(stack, self.port, settings.redis.server, *flags).pid
         value = b"v" * VALUE_BYTES
         # These are the keys that redis-benchmark reads, so every GET returns a value.
         with socket.create_connection(("127.0.0.1", self.port), 60) as connection:

@@ -73,8 +73,12 @@ class CpuTest(unittest.TestCase):
             (idle, busy, "; the load generator limits the baseline"),
             (busy, busy, "; the load generator limits the result and the baseline"),
         ):
-            row = Comparison("x", [ours], "peer", [theirs])
-            self.assertEqual(row.cells(with_cpu=True)[-1], "1.00" + note)
+            row = Comparison("x", [ours] * 2, "peer", [theirs] * 2)
+            self.assertEqual(row.cells(with_cpu=True)[-1], "1.00 (1.00–1.00)" + note)
+
+    def test_a_single_sample_has_no_ratio(self) -> None:
+        row = Comparison("x", [2], "peer", [1])
+        self.assertEqual(row.cells(with_cpu=False)[-1], "one sample")
 
     def test_servers_and_generator_have_separate_clocks(self) -> None:
         spin = "import time\nwhile time.process_time() < 0.1: pass"

@@ -30,6 +30,7 @@ class Settings:
     etcd: Peer | None
     redis: Peer | None
     baseline: pathlib.Path | None = None  # the registryd of a release
+    erlang: Peer | None = None
     stops: int = 5
     clients: int = 5_000  # in the larger fleet
 

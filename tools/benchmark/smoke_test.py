@@ -66,6 +66,8 @@ class SmokeTest(unittest.TestCase):
         self.assertNotRegex(output, r"(?i)\b(target|met|missed)\b")
         library = sections.pop(1)
         self.assertEqual(len(re.findall(rf" \| {POSITIVE} \|\n", library)), 9)
+        calls = re.findall(rf"process(?:es)?: [^|]+ \| {POSITIVE} \|\n", output)
+        self.assertEqual(len(calls), 16)
         self.assert_rates_have_costs("".join(sections), at_least=19)
         self.assertNotIn(self.directory, output)
 

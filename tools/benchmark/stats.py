@@ -75,4 +75,9 @@ def summary(
 
 
 def ratio_summary(values: Sequence[float], baseline: Sequence[float]) -> str:
+    """A single sample gets no ratio, because one pause of the machine can double it."""
+    if len(values) == 1:
+        return "one sample"
+    if 0 in baseline:
+        return ""
     return summary(ratios(values, baseline), median_ratio)

@@ -51,13 +51,15 @@ int main(int argc, char** argv) {
     raregistry::tools::RunSubscribers();
   } else if (mode == "names") {
     raregistry::tools::RunNameLoad();
+  } else if (mode == "calls") {
+    raregistry::tools::RunCallLoad();
   } else if (mode == "services") {
     raregistry::tools::RunServices();
   } else if (mode == "teller") {
     raregistry::tools::RunTeller();
   } else {
-    std::cerr
-        << "usage: actor_app host|check|load|watch|names|services|teller\n";
+    std::cerr << "usage: actor_app "
+                 "host|check|load|watch|names|calls|services|teller\n";
     return 2;
   }
 }

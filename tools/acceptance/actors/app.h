@@ -53,12 +53,14 @@ struct Account {
 };
 void AddBankMethods(DurableActor<std::string>* type);
 Figures BankRuns();
+Figures BankLateness();
 
 void RunRoomHost();
 void RunCheckingCaller();
 void RunRoomLoad();
 void RunSubscribers();
 void RunNameLoad();
+void RunCallLoad();
 void RunServices();
 void RunTeller();
 

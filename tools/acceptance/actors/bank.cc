@@ -148,14 +148,18 @@ void AddBankMethods(DurableActor<std::string>* type) {
 Figures BankRuns() {
   Runs& runs = AllRuns();
   const std::lock_guard lock(runs.mutex);
-  Figures figures{{"deposits", runs.deposits}, {"rings", runs.lateness.size()}};
-  if (!runs.lateness.empty()) {
-    std::ranges::sort(runs.lateness);
-    figures["earliest"] = runs.lateness.front();
-    figures["median"] = runs.lateness[runs.lateness.size() / 2];
-    figures["latest"] = runs.lateness.back();
-  }
-  return figures;
+  return {{"deposits", runs.deposits}, {"rings", runs.lateness.size()}};
+}
+
+// This pauses the handlers, so ask only when they have finished.
+Figures BankLateness() {
+  Runs& runs = AllRuns();
+  const std::lock_guard lock(runs.mutex);
+  if (runs.lateness.empty()) ExitWithFailure("no timer has fired");
+  std::ranges::sort(runs.lateness);
+  return {{"earliest", runs.lateness.front()},
+          {"median", runs.lateness[runs.lateness.size() / 2]},
+          {"latest", runs.lateness.back()}};
 }
 
 }  // namespace raregistry::tools

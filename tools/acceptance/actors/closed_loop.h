@@ -1,16 +1,32 @@
-// ClosedLoop keeps a number of requests in flight.
+// Loads that keep one request, or a number of requests, in flight.
 #ifndef RAREGISTRY_TOOLS_ACCEPTANCE_ACTORS_CLOSED_LOOP_H_
 #define RAREGISTRY_TOOLS_ACCEPTANCE_ACTORS_CLOSED_LOOP_H_
 
+#include <algorithm>
 #include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <mutex>
 #include <utility>
+#include <vector>
 
 #include "tools/acceptance/actors/app.h"
 
 namespace raregistry::tools {
+
+// Reads the argument SECONDS, and makes one blocking call after the other.
+Figures TimeCalls(const auto& call) {
+  std::vector<double> times;
+  double start = MonotonicSeconds();
+  const double end = start + NextArgument<double>();
+  while (times.empty() || start < end) {
+    const auto& result = call();
+    if (!result) ExitWithFailure(result.error().message);
+    start += times.emplace_back(MonotonicSeconds() - start);
+  }
+  std::ranges::sort(times);
+  return {{"p50_us", 1e6 * times[times.size() / 2]}};
+}
 
 class ClosedLoop {
  public:

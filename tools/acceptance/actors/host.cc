@@ -89,6 +89,7 @@ void RunRoomHost() {
   ServeCommands({{"status", status},
                  {"ready", ready},
                  {"runs", BankRuns},
+                 {"lateness", BankLateness},
                  {"drain", drain},
                  {"reset", reset},
                  {"lock", lock},

@@ -5,10 +5,8 @@
 //   hold SECONDS, lookup SECONDS     time one blocking call after the other
 #include <raregistry/client.h>
 
-#include <algorithm>
 #include <deque>
 #include <mutex>
-#include <vector>
 
 #include "tools/acceptance/actors/app.h"
 #include "tools/acceptance/actors/closed_loop.h"
@@ -20,19 +18,6 @@ constexpr size_t kValueBytes = 64;  // as in tools/benchmark/settings.py
 
 std::string NameKey(size_t number) {
   return "service-instance-" + std::to_string(number);
-}
-
-Figures TimeCalls(const auto& call) {
-  std::vector<double> times;
-  double start = MonotonicSeconds();
-  const double end = start + NextArgument<double>();
-  while (times.empty() || start < end) {
-    const auto& result = call();
-    if (!result) ExitWithFailure(result.error().message);
-    start += times.emplace_back(MonotonicSeconds() - start);
-  }
-  std::ranges::sort(times);
-  return {{"p50_us", 1e6 * times[times.size() / 2]}};
 }
 
 class NameLoad {
