@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <iterator>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -240,11 +241,13 @@ class DueRequests::Examination {
     const ClusterTime now = view_.cluster_now;
     auto next = actors.lower_bound(cursor);
     withheld_ = false;
+    // It is due, but was withheld, or its holder is not asking just now.
+    std::optional<MessageStore::Position> first_passed;
     for (size_t n = 0; next != actors.end(); ++n, ++scanned_) {
       if (hosts_.empty()) {
         // The offered actors stay in the line until their Take commits.
         if (n > 0 && view_.raft.config().behavior.exempts_actor_work()) {
-          cursor = next->first;
+          cursor = first_passed.value_or(next->first);
         }
         if (n > 0 && type_.rotation % kExaminationsPerRewind == 0) cursor = {};
         return;
@@ -256,7 +259,11 @@ class DueRequests::Examination {
       }
       const auto& [key, first] = next->second;
       if (first->IsDue(now)) {
+        const size_t offered = offered_.size();
         Consider(*key, *first);
+        if (offered_.size() == offered && !first_passed.has_value()) {
+          first_passed = next->first;
+        }
         ++next;
         continue;
       }

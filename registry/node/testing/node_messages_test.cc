@@ -259,6 +259,15 @@ TEST_F(NodeMessagesTest, TheNextOfferContinuesBehindOneThatIsNotTakenYet) {
                                "448", "0"}));
 }
 
+TEST_F(NodeMessagesTest, AnOfferToOneHolderSkipsNoActorOfAnother) {
+  for (int i = 0; i < 300; ++i) {
+    Write(i % 2 == 0 ? a : b, registry::Register{"t", std::to_string(i), ""});
+    Write(a, SendToActor{"t", std::to_string(i), "m"});
+  }
+  EXPECT_EQ(Offered(AskDue(a)).at(0), "0");
+  EXPECT_EQ(Offered(AskDue(b)).at(0), "1");
+}
+
 TEST_F(NodeMessagesTest, ReturnedMessagesKeepWaitingForAnotherHost) {
   Write(a, SendToActor{"t", "k", "m"});
   const uint64_t due = AskDue(b);
