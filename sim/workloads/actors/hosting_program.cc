@@ -67,7 +67,7 @@ void HostingProgram::Begin() {
   run_.link = std::make_unique<registry::ProgramLink>(
       options, world_->network->transport(process_), turns_.Read(),
       [this](registry::ProgramEffect effect) { OnEffect(std::move(effect)); });
-  if (!context_->options.own_calls || options.client.seed % 2 == 0) {
+  if (!context_->options.own_calls || (options.client.seed >> 20) % 2 == 0) {
     run_.link->KeepOwnCallsOnSocket();
   }
   if (context_->options.subscriptions) {

@@ -100,7 +100,7 @@ void NameClient::Begin() {
                                             : registry::CallsOptions()},
       network_->transport(process_), turns_.Read(),
       [this](registry::ProgramEffect effect) { OnTold(std::move(effect)); });
-  if (!options_.own_calls || options.seed % 2 == 0) {
+  if (!options_.own_calls || (options.seed >> 20) % 2 == 0) {
     link_->KeepOwnCallsOnSocket();
   }
   link_->SetObserver([this](const registry::ProgramEvent& event,
