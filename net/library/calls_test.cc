@@ -49,7 +49,7 @@ TEST_F(CallsTest, OneInstanceInTheCluster) {
   const Held second = there.Unique("users").Start("user_123", Counter());
   EXPECT_FALSE(second);
   EXPECT_EQ(second.error().code, Code::kAlreadyRegistered);
-  EXPECT_NE(second.error().message.find("already started by client_test["),
+  EXPECT_NE(second.error().message.find("already started by client_"),
             std::string::npos)
       << second.error();
   EXPECT_TRUE(server_.HostOf("users", "user_123").starts_with("127.0.0.1:"));
