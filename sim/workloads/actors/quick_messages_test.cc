@@ -76,8 +76,9 @@ TEST_F(QuickMessages, ThatWereOfferedInVainDoNotStarveBehindABacklog) {
         return std::stoi(effect.request) < ms;
       });
     };
-    EXPECT_LT(count_before(4'000), 2'400);
-    EXPECT_EQ(count_before(1'000), 800);
+    // The hosts have time for the messages of about one second.
+    EXPECT_EQ(count_before(600), 480);
+    EXPECT_EQ(count_before(1'400), std::ssize(script.effects));
   }
 }
 
