@@ -437,8 +437,35 @@ bool HasCrashes(Profile profile) {
          profile != Profile::kClock;
 }
 
+namespace {
+
+// The next cluster can reuse terms. Unlike TCP, the simulated network would
+// hand it a late duplicate from the lost cluster's leader of such a term.
+void DropDuplicatesBeforeLoss(int64_t at_us, std::vector<TimedFault>* faults) {
+  for (TimedFault& timed : *faults) {
+    std::visit(
+        [&](auto& fault) {
+          if constexpr (requires { fault.profile.duplicate; }) {
+            if (timed.at_us <= at_us &&
+                fault.length_us >
+                    at_us - timed.at_us - SimNetwork::kDuplicateLateUs) {
+              fault.profile.duplicate = 0;
+            }
+          }
+        },
+        timed.fault);
+  }
+}
+
+}  // namespace
+
 void AddFault(int64_t at_us, Fault fault, Scenario* scenario) {
   std::vector<TimedFault>& faults = scenario->plan.faults;
+  // Formatting waits until all duplicates have arrived.
+  if (const auto* loss = std::get_if<LoseCluster>(&fault);
+      loss != nullptr && loss->way_back != RecoveryMethod::kFormat) {
+    DropDuplicatesBeforeLoss(at_us, &faults);
+  }
   faults.push_back({at_us, std::move(fault)});
   std::ranges::stable_sort(faults, {}, &TimedFault::at_us);
 }
@@ -506,21 +533,6 @@ void AddDisaster(const LoseCluster& disaster, Scenario* scenario) {
                                ? SimNetwork::kDuplicateLateUs
                                : 0;
   const int64_t at_us = scenario->plan.heal_at_us + quiet_us + later_us;
-  // The next cluster can reuse terms. Unlike TCP, the simulated network would
-  // hand it a late duplicate from the lost cluster's leader of such a term.
-  for (TimedFault& timed : scenario->plan.faults) {
-    std::visit(
-        [&](auto& fault) {
-          if constexpr (requires { fault.profile.duplicate; }) {
-            if (quiet_us == 0 &&
-                fault.length_us >
-                    at_us - timed.at_us - SimNetwork::kDuplicateLateUs) {
-              fault.profile.duplicate = 0;
-            }
-          }
-        },
-        timed.fault);
-  }
   AddFault(at_us, disaster, scenario);
 }
 
