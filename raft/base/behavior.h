@@ -131,6 +131,8 @@ class Behavior {
   bool denies_accounts_early() const { return release_ >= Release::k1_7; }
   // A node passes a status request on to the member that the request names.
   bool relays_statuses() const { return release_ >= Release::k1_7; }
+  // A leader's next offer continues behind the actors of its previous offer.
+  bool advances_offers() const { return release_ >= Release::k1_7; }
 
  private:
   Release release_ = kCurrentRelease;

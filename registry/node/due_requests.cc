@@ -246,7 +246,7 @@ class DueRequests::Examination {
     for (size_t n = 0; next != actors.end(); ++n, ++scanned_) {
       if (hosts_.empty()) {
         // The offered actors stay in the line until their Take commits.
-        if (n > 0 && view_.raft.config().behavior.exempts_actor_work()) {
+        if (n > 0 && view_.raft.config().behavior.advances_offers()) {
           cursor = first_passed.value_or(next->first);
         }
         if (n > 0 && type_.rotation % kExaminationsPerRewind == 0) cursor = {};
