@@ -39,8 +39,8 @@ void OwnConnections::OnBytes(ConnectionId id, std::string_view bytes) {
   }
 }
 
-// A hello is unique, and a receiver responds to it only once. If a stranger
-// copies it and comes first, the program's own connection is refused. The
+// Each hello is unique, and CallsReceiver responds to it only once. If another
+// program sends a copy first, this program's own connection is refused. The
 // dialed end then receives nothing, and so nothing skips the socket.
 bool OwnConnections::Pair(ConnectionId id, End* accepted) {
   for (auto& [other, end] : ends_) {

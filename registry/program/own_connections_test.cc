@@ -93,16 +93,16 @@ TEST_F(OwnConnectionsTest, NothingOvertakesBytesInTheSocket) {
   EXPECT_EQ(arrived_[accepted_], "hello123");
 }
 
-TEST_F(OwnConnectionsTest, AStrangerIsNeverTakenForTheProgram) {
+TEST_F(OwnConnectionsTest, NeverPairsWithAnotherProgram) {
   own_.set_address("here");
   dialed_ = own_.ConnectToProgram("here");
   own_.Send(dialed_, "hello");
   for (const char* hello : {"hi", "hello"}) {
-    const ConnectionId stranger = Accept();
-    own_.OnBytes(stranger, hello);
-    own_.Send(stranger, "welcome");
-    own_.Send(stranger, "response");
-    EXPECT_EQ(sockets_[stranger], "welcomeresponse");
+    const ConnectionId other = Accept();
+    own_.OnBytes(other, hello);
+    own_.Send(other, "welcome");
+    own_.Send(other, "response");
+    EXPECT_EQ(sockets_[other], "welcomeresponse");
   }
   own_.Send(dialed_, "request");
   EXPECT_EQ(sockets_[dialed_], "hellorequest");

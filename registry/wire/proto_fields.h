@@ -1,4 +1,4 @@
-// Reads and writes Protobuf fields without message objects, for fast_codec.cc.
+// Reads and writes Protobuf fields without message objects.
 //
 // Reader and Writer have the same methods, so one function describes a message
 // for both directions. It visits the fields in ascending order:
