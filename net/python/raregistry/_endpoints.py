@@ -8,11 +8,12 @@ import pathlib
 import urllib.parse
 from typing import Optional
 
-from raregistry import _tls
+from raregistry import _log, _tls
 from raregistry._answers import Denied, Unavailable, hide_secrets
 
 _PADDING = " \t\r\n\"'"  # `docker run --env-file` keeps quotation marks
 _PORT = 7280
+_Versions = list[Optional[tuple[int, int, int]]]  # of the files in a TLS directory
 
 
 def environment(name: str) -> str:
@@ -70,26 +71,35 @@ class Credentials:
         self._folder = pathlib.Path(tls) if tls else None
         self._secret = secret
         self._trust: Optional[_tls.Trust] = None
-        self._versions: list[Optional[tuple[int, int, int]]] = []
+        self._versions: _Versions = []
+        self._refused: _Versions = []
+        self._reported: _Versions = []
         if self._folder is not None:
             self.trust()  # an unusable directory is reported immediately
 
     def trust(self) -> _tls.Trust:
         folder = self._folder
         versions = [_version(folder / name) for name in _tls.FILES] if folder else []
-        if self._trust is None or versions != self._versions:
-            try:
-                trust = _tls.load(folder)
-                # A certificate may be missing only because a tool is rewriting it.
-                old = self._trust
-                if old is None or trust.has_certificate or not old.has_certificate:
-                    self._trust, self._versions = trust, versions
-            except OSError:
-                # Half of a new key pair must not cost a lease.
-                if self._trust is None:
-                    raise
-        assert self._trust is not None
-        return self._trust
+        if self._trust is not None and versions == self._versions:
+            return self._trust
+        try:
+            trust = _tls.load(folder)
+            if self._trust is not None:
+                self._trust.check_successor(trust)
+        except OSError as error:
+            if self._trust is None:
+                raise
+            # Half of a new key pair must not cost a lease. Only files that stay
+            # unusable are worth a warning.
+            if versions == self._refused and versions != self._reported:
+                self._reported = versions
+                _log.warn(f"{folder}: still using the previous TLS files: {error}")
+            self._refused = versions
+            return self._trust
+        if trust.has_unverified_list():
+            _log.warn(f"{folder}: {_tls.UNVERIFIED_LIST}; ignoring that list")
+        self._trust, self._versions = trust, versions
+        return trust
 
     def secret(self, endpoint: Endpoint, local: bool) -> str:
         """A secret is sent only over TLS or to this machine."""

@@ -19,6 +19,7 @@ import weakref
 from collections.abc import Generator, Sequence
 from typing import Callable, Optional, TypeVar
 
+from raregistry import _tls
 from raregistry._answers import Error, Unavailable
 from raregistry._endpoints import Credentials, Endpoint
 from raregistry._http import ProtocolError, ResponseReader, encode_request
@@ -32,6 +33,7 @@ _IDLE_MAX = 64  # connections to one node, unless they are fresh
 _FRESH_SECONDS = 1.0  # no peer is expected to close an idle connection so soon
 _IDLE_SECONDS = 20.0  # less than the idle timeouts of nodes and common proxies
 _UPLOAD_POLL = 0.01  # seconds; no socket event reports an acknowledgment
+_TRUST_SECONDS = 2.0  # between two checks for a new crl.pem
 _RESET = struct.pack("ii", 1, 0)  # SO_LINGER with a time of zero
 
 # `fork` takes this lock, so a child can find every socket that it must close. Calls of
@@ -65,6 +67,8 @@ class _Connection:
         self.events = 0  # for which it is registered
         self.connecting: Optional[Address] = None
         self.local = False
+        self.trust: Optional[_tls.Trust] = None  # that has last accepted the peer
+        self.chain: tuple[bytes, ...] = ()
         self.unwritten = 0  # bytes of the request
         self.exchange: Optional[Exchange] = None
         self.steps: Optional[_Io[bool]] = None
@@ -85,6 +89,7 @@ class Network:
         self._resolving: dict[_Connection, None] = {}
         self._uploads: dict[Exchange, _Connection] = {}
         self._now = 0.0
+        self._check_trust_at = 0.0
         self.on_idle_closed: Callable[[], None] = lambda: None
         # poll(2) has no limit on descriptor numbers, and no state to share in a fork.
         self._selector = selectors.PollSelector()
@@ -93,7 +98,7 @@ class Network:
     def perform(self, effects: Sequence[Effect], now: float) -> bool:
         """Returns whether an exchange has already failed."""
         self._now = now
-        failed = False
+        failed = now >= self._check_trust_at and self._drop_revoked()
         for effect in effects:
             exchange = effect.exchange
             if isinstance(effect, Abort):
@@ -139,6 +144,28 @@ class Network:
         # A traceback can keep this object alive, but it must not keep the pipe open.
         self.waker = None
         self._resolvers.clear()
+
+    def _drop_revoked(self) -> bool:
+        """Returns whether an exchange has failed."""
+        self._check_trust_at = self._now + _TRUST_SECONDS
+        encrypted = [one for one in self._connections if one.trust is not None]
+        if not encrypted:
+            return False
+        trust, failed = self._credentials.trust(), False
+        errors: dict[tuple[bytes, ...], Optional[str]] = {}
+        for connection in encrypted:
+            if connection.trust is trust:
+                continue
+            connection.trust, chain = trust, connection.chain
+            if chain not in errors:
+                errors[chain] = trust.refusal_of(chain)
+            error, exchange = errors[chain], connection.exchange
+            if error is not None:
+                if exchange is not None and exchange.open:
+                    exchange.on_failure(Unavailable(error))
+                    failed = True
+                self._drop(connection, reset=True)
+        return failed
 
     def _take_idle(self, exchange: Exchange) -> Optional[_Connection]:
         """If the peer closes a connection while a request is on its way, the outcome
@@ -281,7 +308,9 @@ class Network:
                 link, server_hostname=endpoint.host, do_handshake_on_connect=False
             )
         yield from _retry(secure.do_handshake, _READ)
-        trust.check(secure)
+        connection.trust, connection.chain = trust, tuple(_tls.chain_of(secure))
+        if error_text := trust.refusal_of(connection.chain):
+            raise OSError(error_text)
         return secure
 
     def _connect_to(

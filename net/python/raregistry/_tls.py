@@ -1,61 +1,108 @@
 """Reads a TLS directory by the rules of docs/tls.md.
 
 The revocation check of the `ssl` module refuses every certificate when a list is out of
-date, or when a CA has none. So this module compares the serial numbers itself.
+date, or when a CA has none. So this module compares the serial numbers itself, by the
+rules of net/tls/revocations.h.
 """
 
 from __future__ import annotations
 
 import base64
+import calendar
 import codecs
 import dataclasses
 import pathlib
 import re
 import ssl
+import time
 from collections.abc import Iterator, Sequence
 from typing import Callable, NamedTuple, Optional, TypeVar
 
+from raregistry._signatures import may_have_signed
+
 T = TypeVar("T")
 FILES = ("ca.crt", "tls.crt", "tls.key", "crl.pem")
+UNVERIFIED_LIST = "a list in crl.pem names a CA in ca.crt, but is not signed by it"
+_REVOKED = "certificate verify failed: certificate revoked"
 _PARTIAL_CHAIN = 0x80000  # X509_V_FLAG_PARTIAL_CHAIN, which Python names from 3.10 on
 _BEGIN = b"-----BEGIN "
 _PEM = re.compile(rb"^-----BEGIN ([\w ]+)-----([^-]*)-----END \1-----", re.MULTILINE)
-_INTEGER, _SEQUENCE = 0x02, 0x30
+_INTEGER, _UTC_TIME, _SEQUENCE = 0x02, 0x17, 0x30
 
 
 class _Certificate(NamedTuple):
     issuer: bytes
     serial: bytes
     subject: bytes
+    expires: int  # Unix time
+    der: bytes
+
+    def may_have_issued(self, other: _Certificate) -> bool:
+        named = other.issuer == self.subject
+        return named and may_have_signed(self.der, other.der, "X509")
+
+
+class _List(NamedTuple):
+    issuer: bytes
+    serials: frozenset[bytes]
+    der: bytes
+
+    def may_be_from(self, authority: _Certificate) -> bool:
+        return may_have_signed(authority.der, self.der, "X509_CRL")
 
 
 @dataclasses.dataclass(frozen=True)
 class Trust:
     context: ssl.SSLContext
-    has_certificate: bool = False
+    own: Optional[_Certificate] = None
     authorities: Sequence[_Certificate] = ()
-    revoked: frozenset[tuple[bytes, bytes]] = frozenset()  # issuer and serial number
+    lists: Sequence[_List] = ()
 
-    def check(self, link: ssl.SSLSocket) -> None:
-        """After the handshake: raises if the peer or one of its CAs is revoked."""
-        if not self.revoked:
-            return
-        chain = [_certificate(one) for one in _chain_of(link)]
+    def refusal_of(self, peer: Sequence[bytes]) -> Optional[str]:
+        """Takes the result of `chain_of`. Returns None unless the peer is revoked."""
+        if not any(one.serials for one in self.lists):
+            return None
+        chain = [_certificate(one) for one in peer]
         # The chain ends at the first trusted CA, which one above it may have revoked.
         for _ in self.authorities:
-            top = chain[-1].issuer
-            issuers = [one for one in self.authorities if one.subject == top]
-            # A CA may have been issued again under the name of a revoked one.
-            chain += sorted(issuers, key=self._is_listed)[:1]
-        # Nothing revokes a root, or a trusted CA whose issuer is unknown.
-        trusted = {one.subject for one in self.authorities}
-        for one in chain:
-            anchor = one.issuer == one.subject or one.issuer not in trusted
-            if self._is_listed(one) and not (anchor and one in self.authorities):
-                raise OSError("certificate verify failed: certificate revoked")
+            top = chain[-1]
+            if top.issuer == top.subject:
+                break
+            issuers = [one for one in self.authorities if one.may_have_issued(top)]
+            # A CA may have been issued again with the key of a revoked one.
+            chain += sorted(issuers, key=lambda one: bool(self._lists_of(one)))[:1]
+        for one, issuer in zip(chain, chain[1:]):
+            if any(listing.may_be_from(issuer) for listing in self._lists_of(one)):
+                return _REVOKED
+        # Nothing revokes a root, or a trusted CA whose issuer is unknown. On Python
+        # 3.9, the issuer of the peer's own certificate can be unknown too.
+        alone = len(chain) == 1 and chain[0] not in self.authorities
+        return _REVOKED if alone and self._lists_of(chain[0]) else None
 
-    def _is_listed(self, certificate: _Certificate) -> bool:
-        return (certificate.issuer, certificate.serial) in self.revoked
+    def has_unverified_list(self) -> bool:
+        """Whether a trusted CA has lists, but no trusted CA has signed any of them."""
+        verified: dict[bytes, bool] = {}
+        for one in self.lists:
+            for authority in self.authorities:
+                if authority.subject == one.issuer and not verified.get(one.issuer):
+                    verified[one.issuer] = one.may_be_from(authority)
+        return not all(verified.values())
+
+    def check_successor(self, new: Trust) -> None:
+        """Raises if new files would lock the program out, or lose revocations."""
+        if self.own is not None:
+            # A certificate may be missing only because a tool is rewriting it.
+            if new.own is None:
+                raise OSError("tls.crt is missing or empty")
+            if new.own.expires <= time.time() < self.own.expires:
+                raise OSError("tls.crt has expired")
+        if new.lists != self.lists and new.has_unverified_list():
+            raise OSError(UNVERIFIED_LIST)
+
+    def _lists_of(self, certificate: _Certificate) -> list[_List]:
+        """The lists that name this certificate, whoever has signed them."""
+        named = (one for one in self.lists if one.issuer == certificate.issuer)
+        return [one for one in named if certificate.serial in one.serials]
 
 
 def load(folder: Optional[pathlib.Path]) -> Trust:
@@ -68,18 +115,18 @@ def load(folder: Optional[pathlib.Path]) -> Trust:
     flags = int(context.verify_flags) & ~int(ssl.VERIFY_X509_STRICT) | _PARTIAL_CHAIN
     context.verify_flags = ssl.VerifyFlags(flags)
     certificate, key = folder / "tls.crt", folder / "tls.key"
-    own = any(path.exists() and path.stat().st_size for path in (certificate, key))
-    if own:
-        _read(certificate, b"CERTIFICATE", _certificate)
+    own = None
+    if any(path.exists() and path.stat().st_size for path in (certificate, key)):
+        own = _read(certificate, b"CERTIFICATE", _certificate)[0]
         # Without a password, OpenSSL would ask for one on the terminal.
         context.load_cert_chain(certificate, key, password="")
     lists = []
     if (folder / "crl.pem").exists():
         lists = _read(folder / "crl.pem", b"X509 CRL", _revocations)
-    return Trust(context, own, authorities, frozenset().union(*lists))
+    return Trust(context, own, authorities, lists)
 
 
-def _chain_of(link: ssl.SSLSocket) -> list[bytes]:
+def chain_of(link: ssl.SSLSocket) -> list[bytes]:
     """Python 3.9 has only the peer's certificate. The chain is public from 3.13 on."""
     internal = getattr(link, "_sslobj", None)
     if not hasattr(internal, "get_verified_chain") or internal is None:
@@ -135,12 +182,22 @@ def _name(der: bytes) -> bytes:
     return b"\n".join(words)
 
 
+def _time(tag: int, text: bytes) -> int:
+    digits = text.decode("ascii")
+    if tag == _UTC_TIME:
+        digits = ("20" if digits < "50" else "19") + digits
+    rest = (int(digits[i : i + 2]) for i in range(4, 12, 2))
+    return calendar.timegm((int(digits[:4]), *rest, 0))
+
+
 def _certificate(der: bytes) -> _Certificate:
-    serial, _, issuer, _, subject, *_ = _signed_fields(der, _INTEGER, _SEQUENCE)
-    return _Certificate(_name(issuer), serial, _name(subject))
+    serial, _, issuer, dates, subject, *_ = _signed_fields(der, _INTEGER, _SEQUENCE)
+    _, end = _elements(dates)
+    return _Certificate(_name(issuer), serial, _name(subject), _time(*end), der)
 
 
-def _revocations(der: bytes) -> set[tuple[bytes, bytes]]:
+def _revocations(der: bytes) -> _List:
     _, issuer, *rest = _signed_fields(der, _SEQUENCE)
-    name, entries = _name(issuer), _elements(rest[0] if rest else b"")
-    return {(name, list(_elements(entry))[0][1]) for _, entry in entries}
+    entries = _elements(rest[0] if rest else b"")
+    serials = frozenset(list(_elements(entry))[0][1] for _, entry in entries)
+    return _List(_name(issuer), serials, der)

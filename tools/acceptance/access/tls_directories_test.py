@@ -8,7 +8,8 @@ from unittest import mock
 
 import raregistry
 from authority import Authority
-from cluster import TIMEOUT, Cluster
+from cluster import TIMEOUT, Cluster, until
+from raregistry._endpoints import Credentials
 
 WORKS, UNUSABLE, REVOKED = "works", "the directory is unusable", "revoked"
 
@@ -111,6 +112,10 @@ class TlsDirectoriesTest(unittest.TestCase):
             "ca.crt": middle.pem,
             "crl.pem": self.crl(self.root, f"{middle.path}.crt"),
         }
+        namesake = Authority(self.directory, "namesake", subject="middle")
+        cases["the serial at another CA with the same name"] = {
+            "crl.pem": namesake.crl(self.node / "tls.crt")
+        }
         cases["a certificate"] = self.own_files()
         cases["no certificate yet"] = {"tls.crt": "", "tls.key": ""}
         complete = self.own_files() | cases["the same with a list"]
@@ -159,6 +164,34 @@ class TlsDirectoriesTest(unittest.TestCase):
         with raregistry.Client(self.endpoint, tls=str(directory), timeout=1) as client:
             (directory / "crl.pem").write_text(first + revoking[:8])
             self.assertEqual(self.outcome(client), REVOKED)
+
+    def test_a_list_with_a_wrong_signature_leaves_the_previous_one_in_use(self):
+        revoking = self.crl(self.root, f"{self.middle.path}.crt")
+        directory = self.directory_with({"crl.pem": revoking})
+        with raregistry.Client(self.endpoint, tls=str(directory), timeout=1) as client:
+            forged = Authority(self.directory, "forger", subject="root").crl()
+            (directory / "crl.pem").write_text(forged)
+            with self.assertLogs("raregistry") as logs:
+                until(lambda: self.outcome(client) == REVOKED and logs.output)
+            self.assertIn("is not signed", logs.output[0])
+
+    def test_a_revocation_closes_open_connections(self):
+        directory = self.directory_with({})
+        with raregistry.Client(self.endpoint, tls=str(directory), timeout=3) as client:
+            self.assertEqual(self.outcome(client), WORKS)
+            revoking = self.crl(self.middle, self.node / "tls.crt")
+            (directory / "crl.pem").write_text(revoking)
+            until(lambda: self.outcome(client) == REVOKED)
+
+    def test_an_expired_certificate_leaves_the_previous_one_in_use(self):
+        directory = self.directory_with(self.own_files())
+        credentials = Credentials(str(directory), None)
+        before, crt = credentials.trust(), directory / "tls.crt"
+        renew = ("x509", "-in", crt, *self.middle.signer(), "-days")
+        crt.write_text(Authority.openssl(*renew, "0"))
+        self.assertIs(credentials.trust(), before)
+        crt.write_text(Authority.openssl(*renew, "20000"))
+        self.assertIsNot(credentials.trust(), before)
 
     def test_python_makes_no_call_when_mutual_tls_is_required(self):
         with raregistry.Client(
