@@ -93,6 +93,9 @@ class MessageSweep {
         ++result_.kept;
         continue;
       }
+      if (messages[i].kind == registry::ActorMessage::Kind::kTimer) {
+        ++result_.timers;
+      }
       if (unchanged++ % registry::kResolvedMessagesMax == 0) {
         commands.push_back({selection_.type, {}, discard_, reschedule_});
       }

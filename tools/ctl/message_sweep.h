@@ -32,6 +32,7 @@ struct SweepResult {
   uint64_t changed = 0;
   uint64_t missed = 0;  // had finished or, for a retry, were running
   uint64_t kept = 0;    // never failed, but lost a host
+  uint64_t timers = 0;  // among the messages that were submitted for a change
   // The selected messages that a discard gave up on, and the first of them.
   uint64_t remaining = 0;
   std::string remaining_key;

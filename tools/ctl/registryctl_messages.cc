@@ -117,7 +117,7 @@ class MessagesCommand {
       return Finish("discarded", DiscardMessages(&cluster_, selection_));
     }
     if (subcommand == "reschedule") {
-      return Finish("rescheduled", RescheduleMessages(&cluster_, selection_));
+      return Reschedule();
     }
     return subcommand == "list"
                ? List()
@@ -176,6 +176,21 @@ class MessagesCommand {
     if (!ctl_.json()) {
       PrintTable(rows);
     }
+  }
+
+  // A stored timer does not say whether it was set for a time or with a delay.
+  int Reschedule() {
+    const SweepResult result = RescheduleMessages(&cluster_, selection_);
+    if (result.changed > 0 && result.timers > 0 &&
+        !selection_.timer.has_value() && !selection_.method.has_value() &&
+        !selection_.id.has_value()) {
+      std::fputs(
+          "warning: if any of these timers was set for a fixed time "
+          "(SetTimerAt), it now fires early; find it with `registryctl "
+          "messages list`, and let its actor set it again\n",
+          stderr);
+    }
+    return Finish("rescheduled", result);
   }
 
   int Finish(const std::string& verb, const SweepResult& result) {

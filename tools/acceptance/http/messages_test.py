@@ -252,8 +252,11 @@ class MessagesTest(HttpCase):
         until(lambda: "messages reschedule" in self.cluster.ctl("status"))
         series = f'messages_sent_in_future{{type="{name}"}}'
         until(lambda: self.cluster.metrics("2").get(series) == 2)
-        self.assertEqual(self.messages("reschedule", name, "a")["rescheduled"], 1)
-        self.assertEqual(self.messages("reschedule", name)["rescheduled"], 1)
+        for words, count, warns in (["a", "--timer=t"], 1, 0), ([], 1, 1), ([], 0, 0):
+            run = self.cluster.run_ctl("messages", "reschedule", name, *words)
+            self.assertIn(b"rescheduled %d message" % count, run.stdout)
+            self.assertEqual(run.stderr.count(b"SetTimerAt"), warns)
+        self.assertEqual(self.messages("reschedule", name)["rescheduled"], 0)
         listed = self.messages("list", name)
         self.assertEqual(listed["totals"]["sent_in_future"], 0)
         delays = [one["due_ms"] - one["sent_ms"] for one in listed["messages"]]
