@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "net/server/connection_limit.h"
 #include "net/server/health_monitor.h"
 #include "registry/protocol/forwarded.h"
 
@@ -15,6 +16,9 @@ constexpr raft::Duration kPatience = raft::Millis(500);
 constexpr raft::Duration kSlowSync = raft::Millis(300);
 // Between two lines about connections that found no room.
 constexpr raft::Duration kSilence = raft::Millis(60'000);
+constexpr raft::Duration kCountInterval = raft::Millis(2'000);
+// A node that is far from full runs well with too many connections.
+constexpr raft::Duration kMemoryWarningInterval = raft::Millis(3'600'000);
 
 // Limits the warnings about a lasting condition to one per kSilence.
 bool IsWarningDue(raft::Time now, raft::Time* next) {
@@ -79,6 +83,7 @@ void ClusterLogger::Look(registry::Replica* replica,
   LookAtTrouble(*replica, now);
   LookAtRemoval(replica->node().raft(), now);
   LookAtConnections(*replica, now);
+  LookAtConnectionMemory(now);
   LookAtCatchUps(replica->node());
   LookAtNode(replica->node());
   LookAtLoad(replica->node(), begun, now);
@@ -228,6 +233,24 @@ void ClusterLogger::LookAtConnections(const registry::Replica& replica,
   }
   options_->log.Warn("refusing new connections because too many are open; ",
                      cause);
+}
+
+// Counting visits every connection, so it is not done in each turn.
+void ClusterLogger::LookAtConnectionMemory(raft::Time now) {
+  if (now < count_connections_at_ || options_->memory_limit == 0) return;
+  count_connections_at_ = now + kCountInterval;
+  const size_t fit = ConnectionsThatFit(options_->memory_limit);
+  if (connections_->accepted <= fit) return;
+  const ListenerFigures clients =
+      transport_->FiguresOf(registry::Listener::kClient);
+  const size_t encrypted = clients.open - clients.plaintext;
+  if (encrypted <= fit) return;
+  count_connections_at_ = now + kMemoryWarningInterval;
+  options_->log.Warn(
+      encrypted, " TLS connections are open, but the memory limit of ",
+      options_->memory_limit >> 20, " MiB leaves room for only ", fit,
+      ", so a full node may exceed it; give the node more memory, or set "
+      "max_connections");
 }
 
 void ClusterLogger::LookAtCatchUps(const registry::Node& node) {

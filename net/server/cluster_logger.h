@@ -55,6 +55,7 @@ class ClusterLogger {
   void LookAtTrouble(const registry::Replica& replica, raft::Time now);
   void LookAtRemoval(const raft::Raft& raft, raft::Time now);
   void LookAtConnections(const registry::Replica& replica, raft::Time now);
+  void LookAtConnectionMemory(raft::Time now);
   void LookAtCatchUps(const registry::Node& node);
   void LookAtLoad(const registry::Node& node, raft::Time begun, raft::Time now);
   std::string HostOf(registry::ConnectionId connection) const;
@@ -87,6 +88,7 @@ class ClusterLogger {
   raft::Time tell_forwarding_at_;
   raft::Time tell_watches_at_;
   raft::Time tell_http_memory_at_;
+  raft::Time count_connections_at_;
   LongTurns long_turns_;
   uint64_t watches_refused_ = 0;
   uint64_t snapshots_abandoned_ = 0;

@@ -19,13 +19,17 @@ constexpr size_t kByMemoryMin = 10'000;
 
 }  // namespace
 
+size_t ConnectionsThatFit(uint64_t memory) {
+  return memory / kMemoryPart / kConnectionBytes;
+}
+
 ConnectionLimit ChooseConnectionLimit(const ConnectionResources& resources) {
   const size_t usable = resources.descriptors / (resources.embedded ? 2 : 1);
   const size_t own = std::min(kOwnDescriptors, usable * 3 / 8);
   ConnectionLimit limit{.reserve = std::min(kReserveMax, usable / 8)};
   const size_t by_descriptors = usable - own - limit.reserve;
-  const size_t by_memory = std::max<size_t>(
-      resources.memory / kMemoryPart / kConnectionBytes, kByMemoryMin);
+  const size_t by_memory =
+      std::max(ConnectionsThatFit(resources.memory), kByMemoryMin);
   const size_t wanted = resources.setting > 0 ? resources.setting : by_memory;
   limit.programs = std::max<size_t>(std::min(wanted, by_descriptors), 1);
   limit.http = std::min(wanted, std::max(by_descriptors / 2, kByMemoryMin));

@@ -27,6 +27,10 @@ struct ConnectionLimit {
 
 ConnectionLimit ChooseConnectionLimit(const ConnectionResources& resources);
 
+// How many TLS connections fit into their share of a memory limit. A node with
+// little memory accepts more, because earlier releases did.
+size_t ConnectionsThatFit(uint64_t memory);
+
 }  // namespace raregistry::net
 
 #endif  // RAREGISTRY_NET_SERVER_CONNECTION_LIMIT_H_
