@@ -187,7 +187,9 @@ class TlsDirectoriesTest(unittest.TestCase):
         directory = self.directory_with(self.own_files())
         credentials = Credentials(str(directory), None)
         before, crt = credentials.trust(), directory / "tls.crt"
-        renew = ("x509", "-in", crt, *self.middle.signer(), "-days")
+        key, request = directory / "tls.key", directory / "request"
+        Authority.openssl("req", "-new", "-key", key, "-subj", "/CN=a", "-out", request)
+        renew = ("x509", "-req", "-in", request, *self.middle.signer(), "-days")
         crt.write_text(Authority.openssl(*renew, "0"))
         self.assertIs(credentials.trust(), before)
         crt.write_text(Authority.openssl(*renew, "20000"))

@@ -7,12 +7,15 @@ import pathlib
 import re
 import resource
 import socket
+import ssl
 import subprocess
 import sys
+import tempfile
 import threading
 import unittest
 
 import skip
+from authority import Authority
 from cluster import Cluster, until
 from ports import free_ports
 from proxy import Proxy
@@ -152,6 +155,18 @@ class ConnectionsTest(unittest.TestCase):
         resource.setrlimit(resource.RLIMIT_NOFILE, (hard, hard))
         self.start("memory_mib = 4096\n")
         self.assertTrue(all(self.is_accepted() for _ in range(12_000)))
+
+    def test_more_tls_connections_than_fit_are_reported(self):
+        directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        tls = Authority(directory, "ca").issue("node")
+        self.start(f"memory_mib = 32\nrecorder_mib = 0\nclient_tls = {tls}\n")
+        context = ssl.create_default_context(cafile=tls / "ca.crt")
+        for _ in range(130):
+            link = socket.create_connection(("127.0.0.1", self.cluster.clients["1"]))
+            link = context.wrap_socket(link, server_hostname="127.0.0.1")
+            self.enterContext(link).sendall(self.HELLO)
+        line = self.cluster.nodes["1"].await_log("TLS connections are open")
+        self.assertIn("32 MiB leaves room for only 128", line)
 
     def test_a_full_node_names_its_limit_and_admits_operators(self):
         self.start("max_connections = 5\n")

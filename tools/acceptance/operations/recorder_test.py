@@ -9,7 +9,6 @@ import pathlib
 import re
 import shutil
 import signal
-import socket
 import ssl
 import subprocess
 import time
@@ -94,16 +93,6 @@ class RecorderTest(unittest.TestCase):
     def test_a_limit_that_is_too_small_is_reported(self):
         warning = self.start(memory_mib=64).await_log("64 MiB is too small")
         self.assertIn("lower recorder_mib", warning)
-
-    def test_more_tls_connections_than_fit_are_reported(self):
-        tls = Authority(self.root, "ca").issue("node", "IP:127.0.0.1,DNS:localhost")
-        self.enterContext(mock.patch.dict(os.environ, RAREGISTRY_TLS=str(tls)))
-        node = self.start(memory_mib=32, client_tls=tls, recorder_mib=0)
-        context = ssl.create_default_context(cafile=tls / "ca.crt")
-        for _ in range(130):
-            link = socket.create_connection(("127.0.0.1", self.cluster.clients["1"]))
-            self.enterContext(context.wrap_socket(link, server_hostname="localhost"))
-        self.assertIn("room for only 128", node.await_log("TLS connections are open"))
 
     def test_a_failed_save_is_not_repeated(self):
         self.start(recorder_mib=1)
