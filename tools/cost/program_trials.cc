@@ -184,6 +184,14 @@ ProgramCost Serve(Scene* scene) {
   return scene->Measure([&] { Call(scene, scene->peer, "", kOwn); });
 }
 
+ProgramCost CallOwnServer(Scene* scene) {
+  return scene->Measure([&] { Call(scene, scene->own, "", kOwn); });
+}
+
+ProgramCost CallOwnActor(Scene* scene) {
+  return scene->Measure([&] { Call(scene, scene->own, kOwn, "actor"); });
+}
+
 // The server has a message that has not begun.
 ProgramCost StopServer(Scene* scene) {
   const std::string key = scene->world.NewKey();
@@ -334,6 +342,10 @@ std::vector<ProgramTrial> AllTrials() {
   trials.push_back({"Monitor", MonitorOne, registry::WatchNames::kName});
   trials.push_back(
       {"Poll", ServeSubscriber, registry::ActorRequestReceived::kName});
+  trials.push_back(
+      {"OwnServer", CallOwnServer, registry::MessageReceived::kName});
+  trials.push_back(
+      {"OwnActor", CallOwnActor, registry::ActorRequestReceived::kName});
   for (ProgramTrial& trial : trials) {
     trial.exits = trial.run == EndAllWaits || trial.run == Exit;
   }
