@@ -1,6 +1,6 @@
 """Upgrades the nodes of a release one at a time, under messages, timers and a watch.
 
-Release 1.5 also serves a subscription, and its nodes are downgraded again.
+From release 1.5 on, there is also a subscription, and the nodes are downgraded again.
 The exit code is 1 if a guarantee is broken. See README.md.
 """
 
@@ -22,9 +22,9 @@ from fleet import NODES
 RELEASES = {
     "1.4": (os.path.abspath("testdata/released/121344c/registryd"), 5),
     "1.5": (os.path.abspath("testdata/released/b94d789/registryd"), 6),
+    "1.6": (os.path.abspath("testdata/released/67b43a0/registryd"), 6),
 }
 VERSION = 6
-BEFORE_DOWNGRADE = "rm -rf past wal/*.old wal/packing.tmp snapshots/*.old"
 ACCOUNTS = 100
 
 
@@ -116,14 +116,23 @@ class Upgrade:
         old = bank.nodes[node - 1]
         old.process.terminate()
         old.finish()
-        if program == self._old:
-            directory = bank.directory / f"node{node}"
-            subprocess.run(["sh", "-c", BEFORE_DOWNGRADE], cwd=directory, check=True)
+        if program == self._old and self._args.release == "1.5":
+            self._delete_past(node)
         bank.nodes[node - 1] = bank.start_node(node, program)
         bank.ctl("health", f"--endpoints={bank.members[node - 1].partition('/')[2]}")
         bank.until("a healthy cluster", lambda: bank.try_ctl("status").returncode == 0)
         self._transfer(node)
         print(f"Node {node} is replaced after {self._sent:,.0f} transfers", flush=True)
+
+    def _delete_past(self, node: int) -> None:
+        bank = self._bank
+        directory = bank.directory / f"node{node}"
+        cleaner = bank.start_node(node, REGISTRYD, "--past_hours=0")
+        past = directory / "past"
+        bank.until("the deletion", lambda: os.listdir(past) == ["limit-disabled"])
+        cleaner.process.terminate()
+        cleaner.finish()
+        expect(not list(directory.glob("*/*.old")), "past states remain")
 
     def _watched(self) -> list[str]:
         lines = self._changes.read_text().split("\n")[:-1]

@@ -74,6 +74,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "The 99th percentile of disk syncs on {{ $labels.instance }} is over 100 ms"
+          action: "Move the data directory to a faster or less busy disk"
       - alert: RaregistryDiskFull
         expr: raregistry_disk_room == 0 or (raregistry_disk_room == 1 unless raregistry_memory_full == 1)
         for: 1m
@@ -154,6 +155,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} is more than 10,000 Raft log entries behind"
+          action: "Give the node a faster network or disk, or reduce writes"
       - alert: RaregistryCertificateEnds
         expr: min by (job, instance) (raregistry_certificate_expiry_timestamp_seconds{file!="crl.pem"}) - time() < 14 * 86400
         labels: {severity: warn}
@@ -173,3 +175,4 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "{{ $labels.instance }} has reached its connection limit"
+          action: "Look for a client that leaks connections, or raise the limit that the node's diagnostic log names"
