@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
+import time
 import urllib.parse
 from typing import Optional
 
@@ -13,6 +14,7 @@ from raregistry._answers import Denied, Unavailable, hide_secrets
 
 _PADDING = " \t\r\n\"'"  # `docker run --env-file` keeps quotation marks
 _PORT = 7280
+_RETRY_SECONDS = 60.0  # for TLS files that were refused
 _Versions = list[Optional[tuple[int, int, int]]]  # of the files in a TLS directory
 
 
@@ -74,6 +76,7 @@ class Credentials:
         self._versions: _Versions = []
         self._refused: _Versions = []
         self._reported: _Versions = []
+        self._retry_at = 0.0
         if self._folder is not None:
             self.trust()  # an unusable directory is reported immediately
 
@@ -82,6 +85,11 @@ class Credentials:
         versions = [_version(folder / name) for name in _tls.FILES] if folder else []
         if self._trust is not None and versions == self._versions:
             return self._trust
+        # A large list takes long to read, but a refusal can also be temporary.
+        if self._trust is not None and versions == self._reported:
+            if time.monotonic() < self._retry_at:
+                return self._trust
+        self._retry_at = time.monotonic() + _RETRY_SECONDS
         try:
             trust = _tls.load(folder)
             if self._trust is not None:
@@ -98,6 +106,11 @@ class Credentials:
             return self._trust
         if trust.has_unverified_list():
             _log.warn(f"{folder}: {_tls.UNVERIFIED_LIST}; ignoring that list")
+        if self._trust is not None and len(trust.lists) < len(self._trust.lists):
+            _log.warn(
+                f"{folder}: crl.pem has fewer revocation lists than before, so "
+                "certificates that only the removed lists revoked are accepted again"
+            )
         self._trust, self._versions = trust, versions
         return trust
 

@@ -33,7 +33,7 @@ _IDLE_MAX = 64  # connections to one node, unless they are fresh
 _FRESH_SECONDS = 1.0  # no peer is expected to close an idle connection so soon
 _IDLE_SECONDS = 20.0  # less than the idle timeouts of nodes and common proxies
 _UPLOAD_POLL = 0.01  # seconds; no socket event reports an acknowledgment
-_TRUST_SECONDS = 2.0  # between two checks for a new crl.pem
+_TRUST_SECONDS = 2.0  # between two checks for new TLS files
 _RESET = struct.pack("ii", 1, 0)  # SO_LINGER with a time of zero
 
 # `fork` takes this lock, so a child can find every socket that it must close. Calls of
@@ -98,7 +98,7 @@ class Network:
     def perform(self, effects: Sequence[Effect], now: float) -> bool:
         """Returns whether an exchange has already failed."""
         self._now = now
-        failed = now >= self._check_trust_at and self._drop_revoked()
+        failed = now >= self._check_trust_at and self._drop_untrusted()
         for effect in effects:
             exchange = effect.exchange
             if isinstance(effect, Abort):
@@ -145,7 +145,7 @@ class Network:
         self.waker = None
         self._resolvers.clear()
 
-    def _drop_revoked(self) -> bool:
+    def _drop_untrusted(self) -> bool:
         """Returns whether an exchange has failed."""
         self._check_trust_at = self._now + _TRUST_SECONDS
         encrypted = [one for one in self._connections if one.trust is not None]
@@ -156,9 +156,10 @@ class Network:
         for connection in encrypted:
             if connection.trust is trust:
                 continue
-            connection.trust, chain = trust, connection.chain
+            chain = connection.chain
             if chain not in errors:
-                errors[chain] = trust.refusal_of(chain)
+                errors[chain] = trust.refusal_of(chain, accepted_by=connection.trust)
+            connection.trust = trust
             error, exchange = errors[chain], connection.exchange
             if error is not None:
                 if exchange is not None and exchange.open:

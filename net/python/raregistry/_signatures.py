@@ -20,7 +20,7 @@ def may_have_signed(
     The result is also true if this Python hides OpenSSL's functions, so that a
     revocation list then applies to every CA with its issuer's name.
     """
-    openssl = _openssl()
+    openssl = load_openssl()
     if openssl is None:
         return True
     with contextlib.ExitStack() as stack:
@@ -34,12 +34,13 @@ def may_have_signed(
 
 
 @functools.cache
-def _openssl() -> Any:
+def load_openssl() -> Any:
     """Returns None if Python lacks `ctypes`, or if it cannot find the functions."""
     try:
         ctypes = importlib.import_module("ctypes")
         # A lookup in the extension also searches the libraries that it is linked with.
-        library = ctypes.CDLL(getattr(importlib.import_module("_ssl"), "__file__", None))
+        extension = importlib.import_module("_ssl")
+        library = ctypes.CDLL(getattr(extension, "__file__", None))
         pointer = ctypes.c_void_p
         signatures = {"ERR_clear_error": [None], "X509_get0_pubkey": [pointer, pointer]}
         for kind in ("X509", "X509_CRL"):

@@ -18,12 +18,12 @@ import time
 from collections.abc import Iterator, Sequence
 from typing import Callable, NamedTuple, Optional, TypeVar
 
-from raregistry._signatures import may_have_signed
+from raregistry import _log
+from raregistry._signatures import load_openssl, may_have_signed
 
 T = TypeVar("T")
 FILES = ("ca.crt", "tls.crt", "tls.key", "crl.pem")
 UNVERIFIED_LIST = "a list in crl.pem names a CA in ca.crt, but is not signed by it"
-_REVOKED = "certificate verify failed: certificate revoked"
 _PARTIAL_CHAIN = 0x80000  # X509_V_FLAG_PARTIAL_CHAIN, which Python names from 3.10 on
 _BEGIN = b"-----BEGIN "
 _PEM = re.compile(rb"^-----BEGIN ([\w ]+)-----([^-]*)-----END \1-----", re.MULTILINE)
@@ -57,11 +57,33 @@ class Trust:
     own: Optional[_Certificate] = None
     authorities: Sequence[_Certificate] = ()
     lists: Sequence[_List] = ()
+    reported: set[_List] = dataclasses.field(default_factory=set)
 
-    def refusal_of(self, peer: Sequence[bytes]) -> Optional[str]:
-        """Takes the result of `chain_of`. Returns None unless the peer is revoked."""
-        if not any(one.serials for one in self.lists):
-            return None
+    def refusal_of(
+        self, peer: Sequence[bytes], accepted_by: Optional[Trust] = None
+    ) -> Optional[str]:
+        """Says why the result of `chain_of` is not acceptable, or returns None.
+
+        `accepted_by` is the earlier trust of an open connection.
+        """
+        earlier = accepted_by.authorities if accepted_by else ()
+        try:
+            if set(earlier) - set(self.authorities) and not self._anchors(peer):
+                return "certificate verify failed: its CA was removed from ca.crt"
+            if any(one.serials for one in self.lists) and self._revokes(peer):
+                return "certificate verify failed: certificate revoked"
+        except (ValueError, IndexError):
+            return "certificate verify failed: a certificate is not in DER format"
+        return None
+
+    def _anchors(self, peer: Sequence[bytes]) -> bool:
+        return any(
+            authority == one or authority.may_have_issued(one)
+            for one in map(_certificate, peer)
+            for authority in self.authorities
+        )
+
+    def _revokes(self, peer: Sequence[bytes]) -> bool:
         chain = [_certificate(one) for one in peer]
         # The chain ends at the first trusted CA, which one above it may have revoked.
         for _ in self.authorities:
@@ -72,12 +94,19 @@ class Trust:
             # A CA may have been issued again with the key of a revoked one.
             chain += sorted(issuers, key=lambda one: bool(self._lists_of(one)))[:1]
         for one, issuer in zip(chain, chain[1:]):
-            if any(listing.may_be_from(issuer) for listing in self._lists_of(one)):
-                return _REVOKED
+            for listing in self._lists_of(one):
+                if listing.may_be_from(issuer):
+                    return True
+                if listing not in self.reported:
+                    self.reported.add(listing)
+                    _log.warn(
+                        "a list in crl.pem names a node's certificate, but is not "
+                        "signed by that certificate's CA; ignoring that list"
+                    )
         # Nothing revokes a root, or a trusted CA whose issuer is unknown. On Python
         # 3.9, the issuer of the peer's own certificate can be unknown too.
         alone = len(chain) == 1 and chain[0] not in self.authorities
-        return _REVOKED if alone and self._lists_of(chain[0]) else None
+        return alone and bool(self._lists_of(chain[0]))
 
     def has_unverified_list(self) -> bool:
         """Whether a trusted CA has lists, but no trusted CA has signed any of them."""
@@ -89,7 +118,7 @@ class Trust:
         return not all(verified.values())
 
     def check_successor(self, new: Trust) -> None:
-        """Raises if new files would lock the program out, or lose revocations."""
+        """Raises if new files would lock the program out, or have a corrupt list."""
         if self.own is not None:
             # A certificate may be missing only because a tool is rewriting it.
             if new.own is None:
@@ -109,6 +138,7 @@ def load(folder: Optional[pathlib.Path]) -> Trust:
     """Uses the system's CAs without a directory. Raises OSError if it is unusable."""
     if folder is None:
         return Trust(ssl.create_default_context())
+    load_openssl()  # A fork during a later import could block the child forever.
     authorities = _read(folder / "ca.crt", b"CERTIFICATE", _certificate)
     context = ssl.create_default_context(cafile=str(folder / "ca.crt"))
     # Python 3.13 turns on strict checks, which refuse a CA without `keyUsage`.

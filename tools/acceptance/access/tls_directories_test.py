@@ -175,13 +175,26 @@ class TlsDirectoriesTest(unittest.TestCase):
                 until(lambda: self.outcome(client) == REVOKED and logs.output)
             self.assertIn("is not signed", logs.output[0])
 
-    def test_a_revocation_closes_open_connections(self):
-        directory = self.directory_with({})
-        with raregistry.Client(self.endpoint, tls=str(directory), timeout=3) as client:
+    def test_new_files_close_open_connections(self):
+        revoking = self.crl(self.middle, self.node / "tls.crt")
+        for name, text in ("crl.pem", revoking), ("ca.crt", self.other.pem):
+            directory = self.directory_with({})
+            client = raregistry.Client(self.endpoint, tls=str(directory), timeout=2)
+            with client, client.unique("s").hold(name) as held:
+                (directory / name).write_text(text)
+                until(lambda: not held)
+                self.assertNotEqual(self.outcome(client), WORKS)
+
+    def test_a_revocation_that_is_ignored_or_removed_is_reported(self):
+        forger = Authority(self.directory, "second", subject="middle")
+        directory = self.directory_with({"crl.pem": forger.crl(self.node / "tls.crt")})
+        client = raregistry.Client(self.endpoint, tls=str(directory), timeout=TIMEOUT)
+        with client, self.assertLogs("raregistry") as logs:
             self.assertEqual(self.outcome(client), WORKS)
-            revoking = self.crl(self.middle, self.node / "tls.crt")
-            (directory / "crl.pem").write_text(revoking)
-            until(lambda: self.outcome(client) == REVOKED)
+            (directory / "crl.pem").unlink()
+            until(lambda: len(logs.output) == 2)
+        self.assertIn("is not signed", logs.output[0])
+        self.assertIn("accepted again", logs.output[1])
 
     def test_an_expired_certificate_leaves_the_previous_one_in_use(self):
         directory = self.directory_with(self.own_files())
