@@ -135,7 +135,7 @@ groups:
         labels: {severity: warn}
         annotations:
           summary: "Timers of the actor type {{ $labels.type }} will run late, because the cluster's clock has gone back"
-          action: "Check that the clocks are right now, then run registryctl messages reschedule TYPE"
+          action: "Check that the clocks are right now, then run registryctl messages reschedule TYPE, with --timer if other timers are for a fixed date"
       - alert: RaregistryClockSkew
         expr: max by (job) (raregistry_clock_skew_seconds) > 1
         for: 5m
