@@ -90,7 +90,7 @@ class DutiesTest(unittest.TestCase):
         tests = set()
         for path in files(ROOT, ("_test.cc", "_test.py")):
             tests.update(TEST_NAME.findall(path.read_text(encoding="utf-8")))
-        table = (ROOT / "docs/internals/client-duties.md").read_text(encoding="utf-8")
+        table = (ROOT / "registry/client/DUTIES.md").read_text(encoding="utf-8")
         self.assertEqual(list(untested_duties(table, tests)), [])
         self.assertGreater(len(list(untested_duties(table, set()))), 30)
 
