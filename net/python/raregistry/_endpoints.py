@@ -91,19 +91,21 @@ class Credentials:
                 return self._trust
         self._retry_at = time.monotonic() + _RETRY_SECONDS
         try:
-            trust = _tls.load(folder)
-            if self._trust is not None:
-                self._trust.check_successor(trust)
+            trust, problem = _tls.load(folder), ""
         except OSError as error:
             if self._trust is None:
                 raise
+            trust, problem = self._trust, str(error)
+        if self._trust is not None and not problem:
+            trust, problem = self._trust.successor(trust)
+        if problem:
             # Half of a new key pair must not cost a lease. Only files that stay
             # unusable are worth a warning.
             if versions == self._refused and versions != self._reported:
                 self._reported = versions
-                _log.warn(f"{folder}: still using the previous TLS files: {error}")
-            self._refused = versions
-            return self._trust
+                _log.warn(f"{folder}: still using previous TLS files: {problem}")
+            self._trust, self._refused = trust, versions
+            return trust
         if trust.has_unverified_list():
             _log.warn(f"{folder}: {_tls.UNVERIFIED_LIST}; ignoring that list")
         if self._trust is not None and len(trust.lists) < len(self._trust.lists):

@@ -88,7 +88,7 @@ class Trust:
         # The chain ends at the first trusted CA, which one above it may have revoked.
         for _ in self.authorities:
             top = chain[-1]
-            if top.issuer == top.subject:
+            if top.may_have_issued(top):
                 break
             issuers = [one for one in self.authorities if one.may_have_issued(top)]
             # A CA may have been issued again with the key of a revoked one.
@@ -117,16 +117,21 @@ class Trust:
                     verified[one.issuer] = one.may_be_from(authority)
         return not all(verified.values())
 
-    def check_successor(self, new: Trust) -> None:
-        """Raises if new files would lock the program out, or have a corrupt list."""
-        if self.own is not None:
-            # A certificate may be missing only because a tool is rewriting it.
-            if new.own is None:
-                raise OSError("tls.crt is missing or empty")
-            if new.own.expires <= time.time() < self.own.expires:
-                raise OSError("tls.crt has expired")
+    def successor(self, new: Trust) -> tuple[Trust, str]:
+        """Returns what to use after the files have changed, and why not all of `new`."""
         if new.lists != self.lists and new.has_unverified_list():
-            raise OSError(UNVERIFIED_LIST)
+            return self, UNVERIFIED_LIST
+        # A certificate may be missing only because a tool is rewriting it.
+        if self.own is not None and new.own is None:
+            problem = "tls.crt is missing or empty"
+        elif self.own and new.own and new.own.expires <= time.time() < self.own.expires:
+            problem = "tls.crt has expired"
+        else:
+            return new, ""
+        # A new revocation must not wait for a usable certificate.
+        kept = dataclasses.replace(self, lists=new.lists)
+        adds = set(new.lists) - set(self.lists) and len(new.lists) >= len(self.lists)
+        return kept if adds and not kept.has_unverified_list() else self, problem
 
     def _lists_of(self, certificate: _Certificate) -> list[_List]:
         """The lists that name this certificate, whoever has signed them."""

@@ -204,9 +204,13 @@ class TlsDirectoriesTest(unittest.TestCase):
         Authority.openssl("req", "-new", "-key", key, "-subj", "/CN=a", "-out", request)
         renew = ("x509", "-req", "-in", request, *self.middle.signer(), "-days")
         crt.write_text(Authority.openssl(*renew, "0"))
-        self.assertIs(credentials.trust(), before)
+        (directory / "crl.pem").write_text(self.root.crl())
+        self.assertIs(credentials.trust().context, before.context)
+        self.assertEqual(len(credentials.trust().lists), 1)
+        with mock.patch("raregistry._tls.load", side_effect=AssertionError):
+            credentials.trust()  # Refused files are not read for each connection.
         crt.write_text(Authority.openssl(*renew, "20000"))
-        self.assertIsNot(credentials.trust(), before)
+        self.assertIsNot(credentials.trust().context, before.context)
 
     def test_python_makes_no_call_when_mutual_tls_is_required(self):
         with raregistry.Client(
