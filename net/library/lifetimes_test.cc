@@ -89,7 +89,11 @@ void RunOnStackOf(size_t bytes, std::function<void()> work) {
 
 TEST_F(LifetimesTest, AChainOfCallbacksThatFitsTheStackReachesItsEnd) {
   client_.reset();
+#if defined(__SANITIZE_THREAD__)
+  int left = 1'000;  // A link has 37 frames, and TSan's own stack holds 65,536.
+#else
   int left = 2'000;
+#endif
   std::function<void(Error)> next = [&](const Error&) {
     if (--left > 0) actors_.SendThen(std::to_string(left), "add", "", next);
   };
