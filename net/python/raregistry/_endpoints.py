@@ -73,6 +73,7 @@ class Credentials:
         self._folder = pathlib.Path(tls) if tls else None
         self._secret = secret
         self._trust: Optional[_tls.Trust] = None
+        self._adopted: Optional[_tls.Trust] = None  # without lists that came later
         self._versions: _Versions = []
         self._refused: _Versions = []
         self._reported: _Versions = []
@@ -83,38 +84,45 @@ class Credentials:
     def trust(self) -> _tls.Trust:
         folder = self._folder
         versions = [_version(folder / name) for name in _tls.FILES] if folder else []
-        if self._trust is not None and versions == self._versions:
-            return self._trust
-        # A large list takes long to read, but a refusal can also be temporary.
-        if self._trust is not None and versions == self._reported:
-            if time.monotonic() < self._retry_at:
-                return self._trust
-        self._retry_at = time.monotonic() + _RETRY_SECONDS
-        try:
-            trust, problem = _tls.load(folder), ""
-        except OSError as error:
-            if self._trust is None:
-                raise
-            trust, problem = self._trust, str(error)
-        if self._trust is not None and not problem:
-            trust, problem = self._trust.successor(trust)
-        if problem:
-            # Half of a new key pair must not cost a lease. Only files that stay
-            # unusable are worth a warning.
-            if versions == self._refused and versions != self._reported:
-                self._reported = versions
-                _log.warn(f"{folder}: still using previous TLS files: {problem}")
-            self._trust, self._refused = trust, versions
-            return trust
+        if self._trust is None:
+            self._trust = self._adopt(_tls.load(folder), versions)
+        elif folder is not None and versions != self._versions:
+            # A large list takes long to read, but a refusal can also be temporary.
+            if versions != self._reported or time.monotonic() >= self._retry_at:
+                self._trust = self._reload(folder, versions)
+        return self._trust
+
+    def _adopt(self, trust: _tls.Trust, versions: _Versions) -> _tls.Trust:
         if trust.has_unverified_list():
-            _log.warn(f"{folder}: {_tls.UNVERIFIED_LIST}; ignoring that list")
-        if self._trust is not None and len(trust.lists) < len(self._trust.lists):
+            _log.warn(f"{self._folder}: {_tls.UNVERIFIED_LIST}; ignoring that list")
+        if self._adopted is not None and len(trust.lists) < len(self._adopted.lists):
             _log.warn(
-                f"{folder}: crl.pem has fewer revocation lists than before, so "
+                f"{self._folder}: crl.pem has fewer revocation lists than before, so "
                 "certificates that only the removed lists revoked are accepted again"
             )
-        self._trust, self._versions = trust, versions
+        self._adopted, self._versions, self._reported = trust, versions, []
         return trust
+
+    def _reload(self, folder: pathlib.Path, versions: _Versions) -> _tls.Trust:
+        """Keeps the previous files unless the new ones work.
+
+        Half of a new key pair must not cost a lease.
+        """
+        assert self._adopted is not None and self._trust is not None
+        try:
+            new = _tls.load(folder)
+            if not (problem := self._adopted.objection_to(new)):
+                return self._adopt(new, versions)
+        except OSError as error:
+            problem = str(error)
+        # Only files that stay unusable are worth a warning.
+        if versions == self._refused and versions != self._reported:
+            self._reported = versions
+            _log.warn(f"{folder}: still using the previous TLS files: {problem}")
+        self._versions, self._refused = [], versions
+        self._retry_at = time.monotonic() + _RETRY_SECONDS
+        # A revocation must not wait for a usable certificate.
+        return self._adopted.with_lists_of(folder) or self._trust
 
     def secret(self, endpoint: Endpoint, local: bool) -> str:
         """A secret is sent only over TLS or to this machine."""

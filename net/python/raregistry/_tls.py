@@ -66,9 +66,8 @@ class Trust:
 
         `accepted_by` is the earlier trust of an open connection.
         """
-        earlier = accepted_by.authorities if accepted_by else ()
         try:
-            if set(earlier) - set(self.authorities) and not self._anchors(peer):
+            if accepted_by and accepted_by._anchors(peer) and not self._anchors(peer):
                 return "certificate verify failed: its CA was removed from ca.crt"
             if any(one.serials for one in self.lists) and self._revokes(peer):
                 return "certificate verify failed: certificate revoked"
@@ -117,21 +116,24 @@ class Trust:
                     verified[one.issuer] = one.may_be_from(authority)
         return not all(verified.values())
 
-    def successor(self, new: Trust) -> tuple[Trust, str]:
-        """Returns what to use after the files have changed, and why not all of `new`."""
+    def objection_to(self, new: Trust) -> str:
+        """Says why new files must not replace these, or returns an empty string."""
         if new.lists != self.lists and new.has_unverified_list():
-            return self, UNVERIFIED_LIST
+            return UNVERIFIED_LIST
         # A certificate may be missing only because a tool is rewriting it.
-        if self.own is not None and new.own is None:
-            problem = "tls.crt is missing or empty"
-        elif self.own and new.own and new.own.expires <= time.time() < self.own.expires:
-            problem = "tls.crt has expired"
-        else:
-            return new, ""
-        # A new revocation must not wait for a usable certificate.
-        kept = dataclasses.replace(self, lists=new.lists)
-        adds = set(new.lists) - set(self.lists) and len(new.lists) >= len(self.lists)
-        return kept if adds and not kept.has_unverified_list() else self, problem
+        if self.own and not new.own:
+            return "tls.crt is missing or empty"
+        if self.own and new.own and new.own.expires <= time.time() < self.own.expires:
+            return "tls.crt has expired"
+        return ""
+
+    def with_lists_of(self, folder: pathlib.Path) -> Optional[Trust]:
+        """Adds the lists of a refused directory. Returns None if it has no new ones."""
+        try:
+            added = [one for one in _load_lists(folder) if one not in self.lists]
+        except OSError:
+            return None
+        return dataclasses.replace(self, lists=[*self.lists, *added]) if added else None
 
     def _lists_of(self, certificate: _Certificate) -> list[_List]:
         """The lists that name this certificate, whoever has signed them."""
@@ -155,10 +157,12 @@ def load(folder: Optional[pathlib.Path]) -> Trust:
         own = _read(certificate, b"CERTIFICATE", _certificate)[0]
         # Without a password, OpenSSL would ask for one on the terminal.
         context.load_cert_chain(certificate, key, password="")
-    lists = []
-    if (folder / "crl.pem").exists():
-        lists = _read(folder / "crl.pem", b"X509 CRL", _revocations)
-    return Trust(context, own, authorities, lists)
+    return Trust(context, own, authorities, _load_lists(folder))
+
+
+def _load_lists(folder: pathlib.Path) -> list[_List]:
+    path = folder / "crl.pem"
+    return _read(path, b"X509 CRL", _revocations) if path.exists() else []
 
 
 def chain_of(link: ssl.SSLSocket) -> list[bytes]:

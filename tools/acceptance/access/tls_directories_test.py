@@ -212,6 +212,15 @@ class TlsDirectoriesTest(unittest.TestCase):
         crt.write_text(Authority.openssl(*renew, "20000"))
         self.assertIsNot(credentials.trust().context, before.context)
 
+    def test_a_refused_directory_adds_revocations_and_removes_none(self):
+        revoking = self.crl(self.middle, self.node / "tls.crt")
+        for first, second in (revoking, self.other.crl()), (self.other.crl(), revoking):
+            directory = self.directory_with(self.own_files() | {"crl.pem": first})
+            with raregistry.Client(self.endpoint, tls=directory, timeout=1) as client:
+                (directory / "tls.crt").unlink()
+                (directory / "crl.pem").write_text(second)
+                self.assertEqual(self.outcome(client), REVOKED)
+
     def test_python_makes_no_call_when_mutual_tls_is_required(self):
         with raregistry.Client(
             self.endpoint, tls=str(self.directory_with({}))
