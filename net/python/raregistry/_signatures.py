@@ -30,7 +30,8 @@ def may_have_signed(
         subject = openssl.parse(kind, signed, stack)
         key = issuer and openssl.X509_get0_pubkey(issuer)
         verify = getattr(openssl, f"{kind}_verify")
-        return bool(key and subject and verify(subject, key) == 1)
+        valid = key and subject and verify(subject, key) == 1
+    return bool(valid)
 
 
 @functools.cache

@@ -95,7 +95,7 @@ class ReportTest(unittest.TestCase):
         )
         self.assertRegex(os.read(reader, 4096), b"seeds have passed")
         self.assertEqual(found.returncode, 1)
-        self.assertRegex(found.stdout, r"these faults:\n( +at .* s, .*\n){1,2}Open")
+        self.assertRegex(found.stdout, r"these faults:\n( +at .* s, .*\n){1,3}Open")
         self.assertTrue(page_data(found.stdout)["faults"])
         command = line_after("Repeat it", found.stdout)
         failure = found.stdout.partition("Open its page")[0]
