@@ -7,7 +7,6 @@ import json
 import os
 import pathlib
 import re
-import shutil
 import signal
 import ssl
 import subprocess
@@ -167,7 +166,9 @@ class RecorderTest(unittest.TestCase):
         full = self.kill_on_a_full_disk()
         self.cluster.end("1", signal.SIGTERM)
         full.unlink()
-        shutil.rmtree(self.traces.parent)
+        # Any node that starts would delete the recording of a missing directory.
+        for path in list(self.traces.parent.iterdir()):
+            path.rename(self.root / f"old-{path.name}")
         formatted = self.cluster.run_registryd("1", "format", "--cluster_token=other")
         self.assertEqual(formatted.returncode, 0, formatted)
         saved = self.cluster.run_registryd("1", "save_recording")
