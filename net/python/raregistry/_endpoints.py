@@ -122,7 +122,7 @@ class Credentials:
         self._versions, self._refused = [], versions
         self._retry_at = time.monotonic() + _RETRY_SECONDS
         # A revocation must not wait for a usable certificate.
-        return self._adopted.with_lists_of(folder) or self._trust
+        return self._trust.with_lists_of(folder) or self._trust
 
     def secret(self, endpoint: Endpoint, local: bool) -> str:
         """A secret is sent only over TLS or to this machine."""

@@ -218,8 +218,9 @@ class TlsDirectoriesTest(unittest.TestCase):
             directory = self.directory_with(self.own_files() | {"crl.pem": first})
             with raregistry.Client(self.endpoint, tls=directory, timeout=1) as client:
                 (directory / "tls.crt").unlink()
-                (directory / "crl.pem").write_text(second)
-                self.assertEqual(self.outcome(client), REVOKED)
+                for text in second, self.crl(self.root):
+                    (directory / "crl.pem").write_text(text)
+                    self.assertEqual(self.outcome(client), REVOKED)
 
     def test_python_makes_no_call_when_mutual_tls_is_required(self):
         with raregistry.Client(
