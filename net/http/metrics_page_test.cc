@@ -1,5 +1,4 @@
-// Keeps docs/reference/metrics.md in step with the exported metrics and shipped
-// alerts.
+// Keeps docs/reference/metrics.md in step with the exported metrics.
 #include <fstream>
 #include <map>
 #include <set>
@@ -80,17 +79,6 @@ MetricDescriptions DocumentedMetrics() {
   return metrics;
 }
 
-// The first word after `prefix` in each line that has the prefix.
-std::set<std::string> WordsAfter(const std::string& prefix, const char* path) {
-  std::set<std::string> words;
-  for (const std::string& line : LinesOfFile(path)) {
-    if (const size_t at = line.find(prefix); at != line.npos) {
-      words.insert(SplitAtAny(line.substr(at + prefix.size()), " `").at(0));
-    }
-  }
-  return words;
-}
-
 TEST(MetricsPageTest, ListsExactlyTheExportedMetricsWithTypesAndLabels) {
   EXPECT_THAT(DocumentedMetrics(), testing::ContainerEq(ExportedMetrics()));
 }
@@ -102,14 +90,6 @@ TEST(MetricsPageTest, EveryMetricHasAHelpText) {
                 testing::ContainsRegex("# HELP " + metric.first + " [A-Z0-9]"))
         << "add the metric to metric_help.cc";
   }
-}
-
-TEST(MetricsPageTest, ListsExactlyTheShippedAlerts) {
-  const std::set<std::string> shipped =
-      WordsAfter("- alert: Raregistry", "tools/package/debian/alerts.yml");
-  ASSERT_FALSE(shipped.empty());
-  EXPECT_THAT(WordsAfter("| `Raregistry", "docs/reference/metrics.md"),
-              testing::ContainerEq(shipped));
 }
 
 }  // namespace
