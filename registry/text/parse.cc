@@ -89,7 +89,9 @@ class DurationSum {
     return true;
   }
 
-  bool Exceeds(int64_t micros) const { return nanos_ > Wide{micros} * 1'000; }
+  bool Exceeds(int64_t micros) const {
+    return nanos_ + (has_remainder_ ? 1 : 0) > Wide{micros} * 1'000;
+  }
   bool exact() const { return !has_remainder_ && nanos_ % 1'000 == 0; }
   int64_t micros() const { return static_cast<int64_t>(nanos_ / 1'000); }
 

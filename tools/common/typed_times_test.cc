@@ -47,6 +47,8 @@ TEST(DurationTest, ReadsWhatPeopleType) {
   }
   EXPECT_EQ(MicrosOf("1e-05s"), 10);
   EXPECT_EQ(MicrosOf("1.000000001s"), kSecondUs + 1);
+  EXPECT_EQ(MicrosOf("9223372036854774.9999us"), INT64_MAX / 1000);
+  EXPECT_EQ(MicrosOf("9223372036854775.0001us"), -1);
   EXPECT_FALSE(registry::ParseExactMicroseconds("1.0000000001s").has_value());
   EXPECT_EQ(registry::ParseExactMicroseconds("9223372036854.775807s"),
             INT64_MAX);
