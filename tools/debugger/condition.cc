@@ -222,6 +222,7 @@ bool Condition::Holds(const Turn& turn, bool no_majority) const {
 
 bool Condition::HoldsNumber(const Part& part, const Turn& turn) const {
   const auto compare = [&part](uint64_t number) {
+    if (part.number < 0) return part.compare == Compare::kAtLeast;
     const auto wanted = static_cast<uint64_t>(part.number);
     if (number == wanted) return !part.exclusive;
     return part.compare ==

@@ -58,6 +58,8 @@ TEST(Condition, ComparisonsMeanWhatTheySay) {
   for (const char* text : {"term>2", "term<2", "entry>27", "disk<100ms"}) {
     EXPECT_FALSE(Holds(text)) << text;
   }
+  EXPECT_TRUE(Holds("term>-1"));
+  EXPECT_FALSE(Holds("term<=-1"));
 }
 
 TEST(Condition, SaysWhatIsWrong) {
