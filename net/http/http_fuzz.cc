@@ -9,11 +9,13 @@
 #include <variant>
 
 #include "net/http/access_checks.h"
+#include "net/http/calls.h"
 #include "net/http/encode.h"
 #include "net/http/header_checks.h"
 #include "net/http/request.h"
 #include "raft/base/check.h"
 #include "registry/http_api/dispatcher.h"
+#include "registry/http_api/memory_claim.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::net {
@@ -53,11 +55,29 @@ void CheckRoundTrip(const registry::HttpTarget& target) {
   CHECK(same.ok() ? same->path == target.path : again.find("/.") != again.npos);
 }
 
+// The front end reads these parts of a request before the dispatcher does.
+void CheckFrontEnd(const registry::HttpRequest& request,
+                   const registry::HttpTarget& target) {
+  const auto kind = KindOfClaim(request, target, request.body.size());
+  if (registry::RenewalOfHold(request).has_value()) {
+    CHECK(kind == registry::MemoryClaim::Kind::kHold);
+  }
+  if (!registry::IsCall(target)) return;
+  const auto parsed = ParseCall(request, target, /*has_account=*/false);
+  if (const auto* call = std::get_if<HttpCall>(&parsed)) {
+    CHECK(call->timeout > raft::Duration(0));
+    CHECK(!call->subscribes || call->target.method.has_value());
+  } else {
+    CheckResponse(std::get<registry::HttpResponse>(parsed));
+  }
+}
+
 void Serve(const ReceivedRequest& received) {
   const registry::HttpRequest& request = received.request;
   const auto target = registry::ParseTarget(request.target);
   if (!target.ok()) return;
   CheckRoundTrip(*target);
+  CheckFrontEnd(request, *target);
   for (const auto& refusal :
        {net::RefuseBrowser({"node1"}, request, false, SecretStatus::kNone),
         RefuseUnsupportedHeaders(received)}) {

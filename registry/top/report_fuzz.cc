@@ -1,5 +1,6 @@
 // Whatever a host or a caller reports, the node's response stays small and
-// readable.
+// readable. Whatever a node reports, a viewer shows only printable text.
+#include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
@@ -9,6 +10,7 @@
 #include "registry/top/caller_reports.h"
 #include "registry/top/failure_view.h"
 #include "registry/top/host_reports.h"
+#include "registry/top/summary.h"
 
 namespace raregistry::registry {
 namespace {
@@ -30,6 +32,18 @@ void CheckCallerReport(const std::string& bytes) {
         40 * (1 + static_cast<size_t>(report->failing_size())));
 }
 
+void CheckNodeReport(const std::string& bytes) {
+  MemberReport leader{.member = {.node = {1, 1}}, .status = StatusReply()};
+  leader.status->leader = leader.member.node;
+  leader.status->top = bytes;
+  const TopSummary summary =
+      SummarizeTop({leader, {.member = {.node = {2, 1}}}});
+  for (const TopWarning& warning : summary.warnings) {
+    CHECK(std::ranges::none_of(warning.text,
+                               [](unsigned char byte) { return byte < ' '; }));
+  }
+}
+
 }  // namespace
 }  // namespace raregistry::registry
 
@@ -37,6 +51,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using raregistry::raft::Time;
   using raregistry::registry::HostReports;
   raregistry::registry::CheckCallerReport(std::string(data, data + size));
+  raregistry::registry::CheckNodeReport(std::string(data, data + size));
   const auto report = HostReports::Parse(std::string(data, data + size));
   if (!report.has_value()) return 0;
   const raregistry::registry::StateMachine state;
@@ -46,6 +61,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   reports.AddTo(state, Time(), &out);
   CHECK(out.ByteSizeLong() < 8192);
   CHECK(out.ParseFromString(out.SerializeAsString()));
+  raregistry::registry::CheckNodeReport(out.SerializeAsString());
   CHECK(std::isfinite(out.hosts(0).report().calls_per_second()));
   reports.Expire(state, Time());
   CHECK(reports.size() == 0);

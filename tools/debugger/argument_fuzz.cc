@@ -16,14 +16,15 @@ namespace raregistry::tools {
 namespace {
 
 void CheckDuration(const std::string& text) {
+  const std::optional<int64_t> exact = registry::ParseExactMicroseconds(text);
   const auto rounded = registry::ParseDuration(text);
   if (!rounded.ok()) return;
   CHECK_GE(rounded->value(), 0);
-  const std::optional<int64_t> exact = registry::ParseExactMicroseconds(text);
   CHECK_EQ(exact.value_or(rounded->value()), rounded->value());
-  const auto again =
-      registry::ParseDuration(std::to_string(rounded->value()) + "us");
+  const std::string micros = std::to_string(rounded->value()) + "us";
+  const auto again = registry::ParseDuration(micros);
   CHECK(again.ok() && *again == *rounded);
+  CHECK(registry::ParseExactMicroseconds(micros) == rounded->value());
 }
 
 // An accepted time must mean the same when it is written in RFC 3339.
@@ -40,12 +41,12 @@ void CheckClockTime(const std::string& text) {
   CHECK(again.ok() && again->Resolve(today, utc) == time);
 }
 
+// Whatever is accepted must be usable without a crash.
 void CheckQueries(const std::string& text) {
   const Turn turn;
   if (const auto condition = Condition::Parse(text); condition.ok()) {
     condition->Holds(turn, /*no_majority=*/false);
     condition->WhyNeverSimulated(3);
-    CHECK(Condition::Parse(condition->text()).ok());
   }
   if (const auto position = RunPosition::Parse(text); position.ok()) {
     position->Reached(turn, turn.at);

@@ -12,24 +12,26 @@
 namespace raregistry::registry::checker {
 namespace {
 
-absl::Status CheckRoundTrip(size_t /*number*/, HistoryEntry&& entry) {
-  std::string line;
-  AppendHistoryLine(entry, &line);
-  line.pop_back();
+void CheckLine(const std::string& line) {
+  HistoryEntry entry;
+  const absl::Status status = ParseHistoryLine(line, &entry);
+  CHECK(status.ok() || !status.message().empty());
+  if (!status.ok()) return;
+  std::string written;
+  AppendHistoryLine(entry, &written);
+  written.pop_back();
   HistoryEntry again;
-  CHECK_EQ(ParseHistoryLine(line, &again), absl::OkStatus());
+  CHECK_EQ(ParseHistoryLine(written, &again), absl::OkStatus());
   CHECK(again == entry);
-  return absl::OkStatus();
 }
 
 }  // namespace
 }  // namespace raregistry::registry::checker
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  namespace checker = raregistry::registry::checker;
   std::istringstream input({reinterpret_cast<const char*>(data), size});
-  const absl::Status status =
-      checker::ReadHistory(&input, checker::CheckRoundTrip);
-  CHECK(status.ok() || !status.message().empty());
+  for (std::string line; std::getline(input, line);) {
+    raregistry::registry::checker::CheckLine(line);
+  }
   return 0;
 }
