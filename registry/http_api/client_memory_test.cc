@@ -42,6 +42,10 @@ TEST(MemoryClaimTest, AHoldOfANamedSessionHasARenewal) {
   };
   EXPECT_EQ(renewal("/v1/sessions/s?ttl=5s&hold"), "/v1/sessions/s");
   EXPECT_EQ(renewal("/v1/names/r/k?session=s&hold"), "/v1/sessions/s");
+  EXPECT_EQ(renewal("/v1/names?registry=r&key=k&session=s&hold"),
+            "/v1/sessions/s");
+  EXPECT_EQ(renewal("/v1/sessions/s?%68old"), "/v1/sessions/s");
+  EXPECT_EQ(renewal("/v1/sessions?hold"), "");
   EXPECT_EQ(renewal("/v1/names/r/k?hold"), "");
   EXPECT_EQ(renewal("/v1/names/r/hold?session=s"), "");
   EXPECT_TRUE(IsOutcomeOfRenewal(ErrorResponse(Error::kSessionExpired, "")));

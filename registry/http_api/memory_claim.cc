@@ -64,17 +64,22 @@ MemoryClaim::Kind KindOfClaim(const HttpRequest& request,
 }
 
 std::optional<std::string> RenewalOfHold(const HttpRequest& request) {
-  if (request.target.find("hold") == std::string::npos) return std::nullopt;
-  const auto target = ParseTarget(request.target);
-  if (!target.ok() || !IsHold(request.method, *target) ||
-      !RenewsOrReleases(request.method, *target) || target->path.size() < 3) {
+  // Most requests need no parsing. Each letter of "hold" is encoded as %6X.
+  if (request.target.find("hold") == std::string::npos &&
+      request.target.find("%6") == std::string::npos) {
     return std::nullopt;
   }
+  const auto target = ParseTarget(request.target);
+  if (!target.ok() || !IsHold(request.method, *target) ||
+      !RenewsOrReleases(request.method, *target)) {
+    return std::nullopt;
+  }
+  const bool in_path = target->path[1] == "sessions";
+  if (in_path && target->path.size() < 3) return std::nullopt;
   // Without `ttl`, the PUT opens no session.
   return "/v1/sessions/" +
-         PercentEncoded(target->path[1] == "sessions"
-                            ? target->path[2]
-                            : target->parameters.at("session"));
+         PercentEncoded(in_path ? target->path[2]
+                                : target->parameters.at("session"));
 }
 
 bool IsOutcomeOfRenewal(const HttpResponse& response) {
