@@ -411,8 +411,11 @@ void AppendHistoryLine(const HistoryEntry& entry, std::string* out) {
   writer.Member("client", entry.client);
   writer.Member("op", OperationName(entry.operation));
   const auto* keep_alive = std::get_if<KeepAliveRequest>(&entry.operation);
-  writer.Optional("session", keep_alive != nullptr ? keep_alive->session.value()
-                                                   : entry.session.value());
+  if (keep_alive != nullptr) {
+    writer.Member("session", keep_alive->session.value());
+  } else {
+    writer.Optional("session", entry.session.value());
+  }
   writer.Optional("sequence", entry.sequence.value());
   const auto arguments = [&](const auto& op) { WriteArguments(op, &writer); };
   if (const auto* command = std::get_if<Operation>(&entry.operation)) {
