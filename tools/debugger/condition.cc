@@ -172,12 +172,12 @@ bool Condition::IsState() const {
   });
 }
 
-// Whether another part demands a higher number than `upper` allows.
+// Whether `upper` allows only negative numbers, or another part demands a
+// higher number than it allows.
 bool Condition::Contradicts(const Part& upper) const {
-  if (upper.compare == Compare::kAtLeast || upper.word == "entry" ||
-      upper.word == "session") {
-    return false;
-  }
+  if (upper.compare == Compare::kAtLeast) return false;
+  if (upper.number < (upper.exclusive ? 1 : 0)) return true;
+  if (upper.word == "entry" || upper.word == "session") return false;
   return std::ranges::any_of(parts_, [&upper](const Part& lower) {
     return lower.word == upper.word && lower.compare != Compare::kAtMost &&
            static_cast<double>(lower.number) + lower.exclusive >

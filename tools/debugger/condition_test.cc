@@ -59,7 +59,11 @@ TEST(Condition, ComparisonsMeanWhatTheySay) {
     EXPECT_FALSE(Holds(text)) << text;
   }
   EXPECT_TRUE(Holds("term>-1"));
-  EXPECT_FALSE(Holds("term<=-1"));
+  EXPECT_EQ(Condition::Parse("term<=0")->WhyNeverSimulated(3), "");
+  for (const char* text : {"term<=-1", "term=-1", "entry<0"}) {
+    EXPECT_FALSE(Holds(text)) << text;
+    EXPECT_NE(Condition::Parse(text)->WhyNeverSimulated(3), "") << text;
+  }
 }
 
 TEST(Condition, SaysWhatIsWrong) {
