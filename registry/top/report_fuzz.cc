@@ -1,12 +1,14 @@
 // Whatever a host or a caller reports, the node's response stays small and
 // readable. Whatever a node reports, a viewer shows only printable text.
-#include <algorithm>
 #include <cmath>
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <variant>
+#include <vector>
 
 #include "raft/base/check.h"
+#include "registry/text/utf8.h"
 #include "registry/top/caller_reports.h"
 #include "registry/top/failure_view.h"
 #include "registry/top/host_reports.h"
@@ -32,15 +34,26 @@ void CheckCallerReport(const std::string& bytes) {
         40 * (1 + static_cast<size_t>(report->failing_size())));
 }
 
+void CheckPrintable(const std::string& text) {
+  CHECK_EQ(EscapedForDisplay(text), text);
+}
+
 void CheckNodeReport(const std::string& bytes) {
   MemberReport leader{.member = {.node = {1, 1}}, .status = StatusReply()};
   leader.status->leader = leader.member.node;
   leader.status->top = bytes;
   const TopSummary summary =
       SummarizeTop({leader, {.member = {.node = {2, 1}}}});
-  for (const TopWarning& warning : summary.warnings) {
-    CHECK(std::ranges::none_of(warning.text,
-                               [](unsigned char byte) { return byte < ' '; }));
+  for (const auto* findings : {&summary.warnings, &summary.notices}) {
+    for (const TopWarning& finding : *findings) CheckPrintable(finding.text);
+  }
+  for (const TopTable& table : summary.tables) {
+    for (const std::vector<TopCell>& row : table.rows) {
+      for (const TopCell& cell : row) {
+        const auto* text = std::get_if<std::string>(&cell);
+        if (text != nullptr) CheckPrintable(*text);
+      }
+    }
   }
 }
 

@@ -1,8 +1,10 @@
 // Reads the input as a segment of the write-ahead log. Checksums stop most such
 // inputs early, so the input also says how to corrupt a valid segment. Readers
-// may then refuse the log or shorten it, but never return a different entry.
+// may then refuse the log or shorten it, but never return a different entry,
+// unless the corruption happens to preserve a CRC.
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -30,12 +32,13 @@ struct WrittenLog {
       std::vector<Persist> records(2, {.term = Term(1)});
       for (Persist& record : records) {
         const size_t number = entries.size() + 1;
-        const std::string text(payload.substr(0, payload.size() / number));
+        const std::string text(payload.substr(0, payload.size() * number / 6));
         entries.push_back(
             {.index = Index(number), .term = Term(1), .payload = Bytes(text)});
         record.entries = {entries.back()};
       }
-      last_record = bytes.size() + BatchBytes({records.data(), 1});
+      last_batch = bytes.size();
+      last_record = last_batch + BatchBytes({records.data(), 1});
       EncodeBatch(records, bytes.size(), kOwner, 1, &state, &bytes);
     }
     end = bytes.size();
@@ -45,9 +48,10 @@ struct WrittenLog {
   SegmentHeader header = {.owner = kOwner,
                           .block_bytes = kBlockBytesMin,
                           .synced_end = kBlockBytesMin,
-                          .segment_bytes = uint64_t{12} * kBlockBytesMin};
+                          .segment_bytes = uint64_t{14} * kBlockBytesMin};
   std::vector<Entry> entries;
   std::string bytes;
+  size_t last_batch = 0;
   size_t last_record = 0;
   size_t end = 0;
 };
@@ -82,29 +86,34 @@ void Corrupt(std::string_view* input, std::string* bytes) {
   }
 }
 
-// Returns the entries of each reader that accepts the segment.
-std::vector<std::vector<Entry>> ReadWithEachReader(const std::string& segment,
-                                                   const WalOwner& owner) {
+// The entries that each reader returns, unless it refuses the log.
+struct Logs {
+  std::optional<std::vector<Entry>> strict;
+  std::optional<std::vector<Entry>> dropping;
+  std::optional<std::vector<Entry>> streamed;
+};
+
+Logs ReadWithEachReader(const std::string& segment,
+                        const SegmentHeader& header) {
   sim::SimDisk disk;
   CHECK(disk.MakeDir("wal").ok());
-  CHECK(ReplaceFile(&disk, "wal", SegmentName(1), segment).ok());
-  std::vector<std::vector<Entry>> logs;
-  for (const CorruptEnd end : {CorruptEnd::kRefuse, CorruptEnd::kDrop}) {
-    const auto recovered = RecoverWal(&disk, "wal", owner, "data", end);
-    if (recovered.ok()) logs.push_back(recovered->log.entries);
-  }
-  WalReader reader(&disk, "wal", owner);
+  CHECK(ReplaceFile(&disk, "wal", SegmentName(header.sequence), segment).ok());
+  const auto recover = [&](CorruptEnd end) {
+    const auto wal = RecoverWal(&disk, "wal", header.owner, "data", end);
+    return wal.ok() ? std::optional(wal->log.entries) : std::nullopt;
+  };
+  Logs logs{.strict = recover(CorruptEnd::kRefuse),
+            .dropping = recover(CorruptEnd::kDrop)};
+  WalReader reader(&disk, "wal", header.owner);
   if (reader.Open().ok() && reader.Scan().ok()) {
-    std::vector<Entry>& log = logs.emplace_back();
-    CHECK(reader
-              .Read(reader.before(), reader.state().last_index,
-                    [&log](const Entry& entry) { log.push_back(entry); })
-              .ok());
+    std::vector<Entry>& log = logs.streamed.emplace();
+    const auto keep = [&log](const Entry& entry) { log.push_back(entry); };
+    CHECK(reader.Read(reader.before(), reader.state().last_index, keep).ok());
   }
   return logs;
 }
 
-// Only a byte with zeros after it could come from an interrupted write.
+// An interrupted write explains a flipped bit only if it leaves zeros there.
 void CheckFlippedBit(const WrittenLog& written, std::string_view* input) {
   const size_t bit =
       8 * written.last_record +
@@ -112,31 +121,43 @@ void CheckFlippedBit(const WrittenLog& written, std::string_view* input) {
   std::string bytes = written.bytes;
   FlipBit(bit, &bytes);
   const auto found = FindFlippedBit(bytes, written.last_record, written.header);
-  if (found.has_value()) {
-    CHECK_EQ(found->offset, bit / 8);
-    CHECK(found->persist.entries == std::vector{written.entries.back()});
-  } else {
-    const size_t sector = bit / 8 - bit / 8 % kBlockBytesMin;
-    CHECK(bytes.find_first_not_of('\0', bit / 8) == std::string::npos ||
-          bytes.find_first_not_of('\0', sector) >= sector + kBlockBytesMin);
+  const size_t sector = bit / 8 - bit / 8 % kBlockBytesMin;
+  const bool explained =
+      bytes.find_first_not_of('\0', bit / 8) == std::string::npos ||
+      bytes.find_first_not_of('\0', sector) >= sector + kBlockBytesMin;
+  CHECK(found.has_value() != explained);
+  if (explained) return;
+  CHECK_EQ(found->offset, bit / 8);
+  CHECK(found->persist.entries == std::vector{written.entries.back()});
+}
+
+void CheckCorruption(const WrittenLog& written, std::string_view* input) {
+  std::string bytes = written.bytes;
+  for (size_t faults = 1 + TakeNumberBelow(4, input); faults > 0; --faults) {
+    Corrupt(input, &bytes);
+  }
+  const Logs logs = ReadWithEachReader(bytes, written.header);
+  for (const auto& log : {logs.strict, logs.dropping, logs.streamed}) {
+    if (!log.has_value()) continue;
+    CHECK(std::ranges::mismatch(*log, written.entries).in1 == log->end());
+  }
+  // The last batch proves that the earlier ones were durable.
+  if (logs.strict.has_value() &&
+      bytes.ends_with(written.bytes.substr(written.last_batch))) {
+    CHECK(logs.strict == written.entries);
   }
 }
 
 void Fuzz(std::string_view input) {
-  const auto header = DecodeSegmentHeader(input);
-  ReadWithEachReader(std::string(input), header.ok() ? header->owner : kOwner);
-
   const WrittenLog written(input.substr(0, kPayloadBytesMax));
-  CHECK(ReadWithEachReader(written.bytes, kOwner) ==
-        std::vector(3, written.entries));
+  ReadWithEachReader(std::string(input),
+                     DecodeSegmentHeader(input).value_or(written.header));
+  const Logs logs = ReadWithEachReader(written.bytes, written.header);
+  for (const auto& log : {logs.strict, logs.dropping, logs.streamed}) {
+    CHECK(log == written.entries);
+  }
   CheckFlippedBit(written, &input);
-  std::string bytes = written.bytes;
-  for (size_t faults = 1 + TakeNumberBelow(4, &input); faults > 0; --faults) {
-    Corrupt(&input, &bytes);
-  }
-  for (const std::vector<Entry>& log : ReadWithEachReader(bytes, kOwner)) {
-    CHECK(std::ranges::mismatch(log, written.entries).in1 == log.end());
-  }
+  CheckCorruption(written, &input);
 }
 
 }  // namespace
