@@ -6,6 +6,7 @@ import signal
 import unittest
 from unittest import mock
 
+import skip
 from cluster import Cluster
 
 RELEASE_1_6 = "testdata/released/67b43a0/registryd"
@@ -69,7 +70,7 @@ class DiskFaultsTest(unittest.TestCase):
 
     def test_release_1_6_starts_after_a_clean_stop(self) -> None:
         self.cluster.end("1", signal.SIGTERM)
-        self.expect_name_after_start(RELEASE_1_6)
+        self.expect_name_after_start(skip.release(RELEASE_1_6))
 
     def test_an_io_error_at_startup_is_not_called_corruption(self) -> None:
         self.cluster.end("1")
