@@ -444,8 +444,10 @@ TEST_F(TlsTest, NewFilesAreUsedAndHalfOnesAreNot) {
   server->ReadFilesAgain();
   UntilSaid("server", "loaded the new TLS files");
   EXPECT_TRUE(server->figures().current);
+  // The old listener could still report the first connection: the dialler
+  // checks the name only after the handshake, which succeeds at the server.
   here_ = there_ = {};
-  client_->Connect(address_);
+  Open(server, client);
   ExpectTalk();
 }
 
