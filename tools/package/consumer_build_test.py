@@ -183,28 +183,13 @@ class FourWaysTest(unittest.TestCase):
         real = os.path.realpath("tools/package/install.py")
         root = pathlib.Path(real).parents[2]
         copy = self.folder / "repository"
-        listed = self.run_in(
-            root,
-            "git",
-            "-c",
-            f"safe.directory={root}",
-            "ls-files",
-            "--cached",
-            "--others",
-            "--exclude-standard",
-        )
-        copy.mkdir()
-        files = [f for f in listed.splitlines() if (root / f).is_file()]
-        names = self.folder / "names"
-        names.write_text("\n".join(files))
-        self.run_in(
-            root, "sh", "-c", f"tar -cf - -T {names} | tar -xf - -C {copy}"
-        )
-        git = ["git", "-c", "user.name=test", "-c", "user.email=test@localhost"]
+        self.run_in(self.folder, "git", "init", "-q", "--bare", "-b", "main", str(copy))
+        # A source archive has no repository of its own, so the new one lists the files.
+        git = ["git", f"--git-dir={copy}", f"--work-tree={root}"]
+        git += ["-c", "user.name=test", "-c", "user.email=test@localhost"]
         git += ["-c", "core.compression=0"]
-        self.run_in(copy, *git, "init", "-q", "-b", "main")
-        self.run_in(copy, *git, "add", "-A")
-        self.run_in(copy, *git, "commit", "-q", "-m", "all")
+        self.run_in(root, *git, "add", "-A")
+        self.run_in(root, *git, "commit", "-q", "-m", "all")
 
         workspace = self.folder / "workspace"
         workspace.mkdir()
