@@ -96,10 +96,12 @@ class FourWaysTest(unittest.TestCase):
         install.install(FILES, cls.prefix, "lib", VERSION, SOVERSION)
 
     def run_in(self, folder, *command, **environment):
+        # In a Git hook, these variables refer to the user's repository.
+        inherited = {k: v for k, v in os.environ.items() if not k.startswith("GIT_")}
         done = subprocess.run(
             command,
             cwd=folder,
-            env=os.environ | environment,
+            env=inherited | environment,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
