@@ -70,6 +70,12 @@ TlsHandshake::TlsHandshake(asio::io_context& io, Socket socket,
       watch_(io),
       deadline_(io) {}
 
+// A gate that stops destroys its unfinished handshakes. Only `socket_` may
+// close the descriptor, whose number another thread can reuse at once.
+TlsHandshake::~TlsHandshake() {
+  if (watch_.is_open()) watch_.release();
+}
+
 void TlsHandshake::Begin() {
   asio::error_code error;
   watch_.assign(socket_.descriptor(), error);

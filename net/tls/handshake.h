@@ -43,6 +43,10 @@ class TlsHandshake : public std::enable_shared_from_this<TlsHandshake> {
 
   TlsHandshake(asio::io_context& io, Socket socket, HandshakeTerms terms,
                TlsCipher::Refused refused, Ended ended);
+  ~TlsHandshake();
+  TlsHandshake(const TlsHandshake&) = delete;
+  TlsHandshake& operator=(const TlsHandshake&) = delete;
+
   void Begin();
   // Ends it as failed, and closes the socket immediately.
   void Abort(const std::string& why);

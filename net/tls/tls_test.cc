@@ -1,5 +1,6 @@
 // TLS between two transports of one loop, with certificates that the tests
 // make.
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -259,6 +260,23 @@ TEST_F(TlsTest, AnAbandonedDialKeepsTheCauseOfAnEarlierFailure) {
   Until([this] { return here_.closed == 2; });
   close(ends[1]);
   EXPECT_EQ(client->trouble(), cause);
+}
+
+// A second close could hit a file that another thread has just opened.
+TEST_F(TlsTest, AGateThatEndsDuringAHandshakeClosesTheSocketOnce) {
+  auto client = Gate(With("client", {}, authority_.certificate()));
+  int ends[2], reused = -1;
+  ASSERT_EQ(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+  // The handshake destroys its callback, which takes the number if it is free.
+  std::shared_ptr<void> reuse(
+      nullptr, [&](void*) { reused = fcntl(ends[1], F_DUPFD, ends[0]); });
+  client->Dial(Socket(ends[0]), "n1:1", std::make_shared<std::atomic<bool>>(),
+               [reuse = std::move(reuse)](const Socket&) {});
+  pollfd hello{.fd = ends[1], .events = POLLIN};
+  ASSERT_EQ(poll(&hello, 1, -1), 1);
+  client.reset();
+  EXPECT_EQ(close(reused), 0);
+  close(ends[1]);
 }
 
 // The accepting side also checks certificates, if it requests them. Both sides
