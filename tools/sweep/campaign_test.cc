@@ -92,6 +92,20 @@ TEST(SweepRecordTest, RefusesWhatIsNone) {
   }
 }
 
+// The rates that are derived from these figures would divide by zero or
+// overflow.
+TEST(SweepRecordTest, RefusesImpossibleFigures) {
+  const auto parse = [](const std::string& figure) {
+    return ParseRecord(R"({"build":"b","seeds":["1..2"],)" + figure + "}");
+  };
+  EXPECT_TRUE(parse(R"("cpu_us":0)").ok());
+  for (const char* figure :
+       {R"("cpu_us":-1)", R"("cpu_us":9223372036854775807)",
+        R"("simulated_us":-1000)", R"("events":10000000000000000)"}) {
+    EXPECT_FALSE(parse(figure).ok()) << figure;
+  }
+}
+
 TEST(SweepRecordTest, TellsWhatNeverHappened) {
   SweepResult result;
   EXPECT_FALSE(ProbesNeverFired(result).empty());

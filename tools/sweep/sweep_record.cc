@@ -22,6 +22,9 @@ using registry::checker::JsonScanner;
 
 constexpr int64_t kMicros = 1'000'000;
 constexpr size_t kProbes = 64;
+// No campaign reaches these limits. Below them, WriteSpeed cannot overflow.
+constexpr uint64_t kEventsMax = 1'000'000'000'000'000;
+constexpr int64_t kMicrosMax = 1'000'000'000'000'000'000;
 
 std::string Hex(uint64_t number) {
   char text[17];
@@ -331,6 +334,13 @@ absl::StatusOr<SweepRecord> ParseRecord(std::string_view json) {
   if (!read) return absl::InvalidArgumentError(in.error());
   if (record.seeds.empty() || record.build.empty()) {
     return absl::InvalidArgumentError("no result of a sweep");
+  }
+  const SweepResult& result = record.result;
+  if (result.events > kEventsMax ||
+      std::min(result.cpu_us, result.simulated_us) < 0 ||
+      std::max(result.cpu_us, result.simulated_us) > kMicrosMax) {
+    return absl::InvalidArgumentError(
+        "events, simulated_us or cpu_us is out of range");
   }
   return record;
 }
