@@ -125,7 +125,10 @@ absl::StatusOr<SweepRecord> RunCampaign(
       record.result = Sweep(sweep, on_failure);
       const absl::Status appended = file.Append(record);
       if (!appended.ok()) return appended;
-      CHECK(Merge(record, &*sum).ok());
+      if (const absl::Status merged = Merge(record, &*sum); !merged.ok()) {
+        return absl::InvalidArgumentError(options.file + ": " +
+                                          std::string(merged.message()));
+      }
       if (on_chunk) on_chunk(chunk);
       if (chunk.last == gap.last) break;
       first = chunk.last + 1;

@@ -104,6 +104,13 @@ TEST(SweepRecordTest, RefusesImpossibleFigures) {
         R"("simulated_us":-1000)", R"("events":10000000000000000)"}) {
     EXPECT_FALSE(parse(figure).ok()) << figure;
   }
+  auto sum = parse(R"("cpu_us":1000000000000000000)");
+  ASSERT_TRUE(sum.ok());
+  SweepRecord next = *sum;
+  next.seeds = {{3, 4}};
+  EXPECT_FALSE(Merge(next, &*sum).ok());
+  next.result.cpu_us = 0;
+  EXPECT_TRUE(Merge(next, &*sum).ok());
 }
 
 TEST(SweepRecordTest, TellsWhatNeverHappened) {

@@ -233,6 +233,18 @@ void AddCounts(const std::vector<sim::Count>& from,
   }
 }
 
+// Requires that `before` is within the limits.
+absl::Status CheckLimits(const SweepResult& added, const SweepResult& before) {
+  if (added.events > kEventsMax - before.events ||
+      std::min(added.cpu_us, added.simulated_us) < 0 ||
+      added.cpu_us > kMicrosMax - before.cpu_us ||
+      added.simulated_us > kMicrosMax - before.simulated_us) {
+    return absl::InvalidArgumentError(
+        "events, simulated_us or cpu_us is out of range");
+  }
+  return absl::OkStatus();
+}
+
 void AddResult(const SweepResult& from, SweepResult* into) {
   if (from.runs > 0) {
     into->operations_min =
@@ -335,13 +347,8 @@ absl::StatusOr<SweepRecord> ParseRecord(std::string_view json) {
   if (record.seeds.empty() || record.build.empty()) {
     return absl::InvalidArgumentError("no result of a sweep");
   }
-  const SweepResult& result = record.result;
-  if (result.events > kEventsMax ||
-      std::min(result.cpu_us, result.simulated_us) < 0 ||
-      std::max(result.cpu_us, result.simulated_us) > kMicrosMax) {
-    return absl::InvalidArgumentError(
-        "events, simulated_us or cpu_us is out of range");
-  }
+  const absl::Status fits = CheckLimits(record.result, {});
+  if (!fits.ok()) return fits;
   return record;
 }
 
@@ -367,6 +374,8 @@ absl::Status Merge(const SweepRecord& from, SweepRecord* into) {
                                            " are in both");
     }
   }
+  absl::Status fits = CheckLimits(from.result, into->result);
+  if (!fits.ok()) return fits;
   into->seeds.insert(into->seeds.end(), from.seeds.begin(), from.seeds.end());
   into->seeds = Joined(std::move(into->seeds));
   AddResult(from.result, &into->result);
