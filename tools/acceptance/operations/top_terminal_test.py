@@ -79,6 +79,7 @@ class TopTerminalTest(unittest.TestCase):
             self.assertRegex(screen, title)
             self.assertEqual("\x1b[0m" in screen, not no_color)
             top.terminate()
+            self.assertEqual(top.wait(TIMEOUT), -signal.SIGTERM)
             self.assert_restored()
 
     def test_the_screen_outlives_its_endpoint_and_the_majority(self) -> None:
