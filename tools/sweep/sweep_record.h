@@ -35,8 +35,8 @@ std::string ToJson(const SweepRecord& record);
 absl::StatusOr<SweepRecord> ParseRecord(std::string_view json);
 
 // Adds `from` to `into`, which may be empty (no seeds). FailedPrecondition if
-// they ran with other options or other code, or have seeds in common; `into` is
-// unchanged then.
+// they ran with other options or other code, or have seeds in common, and
+// InvalidArgument if a sum is out of range. After an error `into` is unchanged.
 absl::Status Merge(const SweepRecord& from, SweepRecord* into);
 
 // What of `wanted` is not in `done` (disjoint, by seed).
