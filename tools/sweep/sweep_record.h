@@ -36,7 +36,8 @@ absl::StatusOr<SweepRecord> ParseRecord(std::string_view json);
 
 // Adds `from` to `into`, which may be empty (no seeds). FailedPrecondition if
 // they ran with other options or other code, or have seeds in common, and
-// InvalidArgument if a sum is out of range. After an error `into` is unchanged.
+// InvalidArgument if the sum of `events`, `simulated_us` or `cpu_us` is out of
+// range. After an error `into` is unchanged.
 absl::Status Merge(const SweepRecord& from, SweepRecord* into);
 
 // What of `wanted` is not in `done` (disjoint, by seed).
