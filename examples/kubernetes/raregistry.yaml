@@ -103,7 +103,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: raregistry}
       containers:
         - name: registryd
-          image: registry.example.org/raregistry:1.7.0
+          image: registry.example.org/raregistry:1.8.0
           # Unlike `args`, a variable also reaches commands under `kubectl exec`.
           env:
             - {name: RAREGISTRY_CONFIG, value: /etc/raregistry/registryd.conf}

@@ -25,10 +25,11 @@ enum class Release : uint16_t {
   k1_5 = 105,
   k1_6 = 106,
   k1_7 = 107,
+  k1_8 = 108,
 };
 inline constexpr std::array kReleases = {
-    Release::k1_0, Release::k1_1, Release::k1_2, Release::k1_3,
-    Release::k1_4, Release::k1_5, Release::k1_6, Release::k1_7};
+    Release::k1_0, Release::k1_1, Release::k1_2, Release::k1_3, Release::k1_4,
+    Release::k1_5, Release::k1_6, Release::k1_7, Release::k1_8};
 inline constexpr Release kCurrentRelease = kReleases.back();
 
 // For example, "1.5".

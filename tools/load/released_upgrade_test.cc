@@ -55,5 +55,9 @@ TEST(ReleasedUpgrade, From67b43a0) {
   ExpectUpgrade("67b43a0", raft::Version(6));
 }
 
+TEST(ReleasedUpgrade, FromC58d52c) {
+  ExpectUpgrade("c58d52c", raft::Version(6));
+}
+
 }  // namespace
 }  // namespace raregistry::tools

@@ -23,6 +23,7 @@ RELEASES = {
     "1.4": (os.path.abspath("testdata/released/121344c/registryd"), 5),
     "1.5": (os.path.abspath("testdata/released/b94d789/registryd"), 6),
     "1.6": (os.path.abspath("testdata/released/67b43a0/registryd"), 6),
+    "1.7": (os.path.abspath("testdata/released/c58d52c/registryd"), 6),
 }
 VERSION = 6
 ACCOUNTS = 100
