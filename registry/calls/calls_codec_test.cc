@@ -8,14 +8,18 @@
 #include "rapidcheck.h"
 #include "rapidcheck/gtest.h"
 #include "raregistry/registry/calls/calls.pb.h"
+#include "registry/protocol/draws.h"
+#include "registry/protocol/shortage.h"
 
 namespace raregistry::registry {
 namespace {
 
+using testing::DrawNumber;
+
 // Half of the texts are near the size at which the generated code takes over.
 std::string DrawText() {
   const size_t padding =
-      *rc::gen::element<size_t>(0, *rc::gen::inRange<size_t>(4'000, 4'100));
+      *rc::gen::element<size_t>(0, testing::DrawInRange<size_t>(4'000, 4'100));
   return *rc::gen::arbitrary<std::string>() + std::string(padding, 'x');
 }
 
@@ -26,9 +30,12 @@ std::string DrawSuffix() {
              0, 1, 8, 9, 16, 24, 32, 48, 56, static_cast<char>(0x81))));
 }
 
-RC_GTEST_PROP(CallsCodecTest, RequestsMatchTheGeneratedCode,
-              (uint64_t id, uint64_t session, uint64_t local,
-               int64_t timeout)) {
+// Requests to actors are left out, because they have no handwritten path.
+RC_GTEST_PROP(CallsCodecTest, RequestsMatchTheGeneratedCode, ()) {
+  const uint64_t id = DrawNumber();
+  const uint64_t session = DrawNumber();
+  const uint64_t local = DrawNumber();
+  const auto timeout = DrawNumber<int64_t>();
   const CallRequest request{.id = id,
                             .process = {SessionId(session), local},
                             .text = DrawText(),
@@ -54,8 +61,9 @@ RC_GTEST_PROP(CallsCodecTest, RequestsMatchTheGeneratedCode,
   RC_ASSERT(!valid || same);
 }
 
-RC_GTEST_PROP(CallsCodecTest, ResponsesMatchTheGeneratedCode, (uint64_t id)) {
-  const uint32_t outcome = *rc::gen::element(0, 1, 2, 3, 5, 6, 7, 8, 9, 257);
+RC_GTEST_PROP(CallsCodecTest, ResponsesMatchTheGeneratedCode, ()) {
+  const uint64_t id = DrawNumber();
+  const uint32_t outcome = *rc::gen::element(0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 257);
   wire::CallResponse wire;
   wire.set_id(id);
   wire.set_outcome(outcome);
@@ -70,10 +78,13 @@ RC_GTEST_PROP(CallsCodecTest, ResponsesMatchTheGeneratedCode, (uint64_t id)) {
   const bool valid =
       wire.ParseFromString(bytes) && wire.outcome() >= 1 && wire.outcome() <= 8;
   RC_ASSERT(DecodeCallResponse(bytes, &decoded) == valid);
-  const bool same =
-      decoded == CallResponse{wire.id(),
-                              static_cast<CallOutcome>(wire.outcome()),
-                              wire.text()};
+  CallResponse expected{wire.id(), static_cast<CallOutcome>(wire.outcome()),
+                        wire.text()};
+  if (expected.outcome == CallOutcome::kFull &&
+      wire.short_of() <= static_cast<uint32_t>(Shortage::kMemory)) {
+    AppendShortage(static_cast<Shortage>(wire.short_of()), &expected.text);
+  }
+  const bool same = decoded == expected;
   RC_ASSERT(!valid || same);
 }
 

@@ -14,6 +14,7 @@
 #include "rapidcheck.h"
 #include "rapidcheck/gtest.h"
 #include "registry/calls/calls.h"
+#include "registry/protocol/draws.h"
 
 namespace raregistry::registry {
 namespace {
@@ -218,8 +219,9 @@ class World {
 };
 
 RC_GTEST_PROP(CallsPropertyTest, EachMessageEndsOnceAndBeginsAtMostOnce, ()) {
-  World(*rc::gen::resize(600, rc::gen::arbitrary<std::vector<uint16_t>>()))
-      .Run();
+  const auto draws =
+      rc::gen::container<std::vector<uint16_t>>(testing::AnyBits<uint16_t>());
+  World(*rc::gen::resize(600, draws)).Run();
 }
 
 }  // namespace

@@ -35,7 +35,7 @@ inline SaveRecord DrawExtendedSave() {
 }
 inline CallConflict DrawOf(Tag<CallConflict>) {
   return {.index = static_cast<uint32_t>(DrawNumber()),
-          .kind = static_cast<CallConflict::Kind>(*rc::gen::inRange(1, 5)),
+          .kind = static_cast<CallConflict::Kind>(DrawInRange(1, 5)),
           .failed = DrawBool(),
           .response = DrawBytes()};
 }
@@ -43,7 +43,7 @@ inline ActFor::What DrawOf(Tag<ActFor::What>) {
   const std::string a = DrawBytes();
   const std::string b = DrawBytes();
   const uint64_t n = DrawNumber();
-  switch (*rc::gen::inRange(0, 9)) {
+  switch (DrawInRange(0, 9)) {
     case 0:
       return Register{
           .registry = a, .key = b, .value = Draw<Value>(), .process = n};
@@ -96,13 +96,13 @@ inline ActFor DrawOf(Tag<ActFor>) {
 }
 inline Grant DrawOf(Tag<Grant>) {
   const std::string registry = DrawBytes();
-  return {.right = static_cast<Right>(*rc::gen::inRange(0, 6)),
+  return {.right = DrawUpTo(Right::kCluster),
           .registry = registry,
           .prefix = DrawBytes()};
 }
 inline ChangeAccount::What DrawOf(Tag<ChangeAccount::What>) {
   const std::string secret = DrawBytes();
-  switch (*rc::gen::inRange(0, 4)) {
+  switch (DrawInRange(0, 4)) {
     case 0:
       return CreateAccount{.grants = DrawSome<Grant>(),
                            .secret_sha256 = secret,
@@ -117,11 +117,12 @@ inline ChangeAccount::What DrawOf(Tag<ChangeAccount::What>) {
 }
 inline Operation DrawMessageOperation() {
   const std::string type = DrawBytes();
-  switch (*rc::gen::inRange(0, 5)) {
+  switch (DrawInRange(0, 5)) {
     case 0:
       return Draw<SendToActor>();
     case 1:
-      return TakeMessages{type, DrawSome<TakeMessages::Actor>()};
+      return TakeMessages{type, DrawSome<TakeMessages::Actor>(),
+                          DrawUpTo(Allowance::kLastRun)};
     case 2:
       return ResolveMessages{type, DrawSome<MessagePlace>(), DrawBool()};
     case 3:
@@ -133,7 +134,7 @@ inline Operation DrawMessageOperation() {
   }
 }
 inline Operation DrawOf(Tag<Operation>) {
-  const int kind = *rc::gen::inRange(0, 26);
+  const int kind = DrawInRange(0, 26);
   if (kind > 20) return DrawMessageOperation();
   const std::string a = DrawBytes();
   const std::string b = DrawBytes();
@@ -158,7 +159,7 @@ inline Operation DrawOf(Tag<Operation>) {
     case 6:
       return Draw<UpdateValue>();
     case 7:
-      return MarkSessions{.eighths = *rc::gen::arbitrary<uint32_t>(),
+      return MarkSessions{.eighths = DrawNumber<uint32_t>(),
                           .sessions = DrawSome<SessionId>()};
     case 8:
       return ForgetReplies{.acknowledged = DrawSome<Acknowledgement>()};
@@ -196,6 +197,7 @@ inline Command DrawOf(Tag<Command>) {
   command.sequence = DrawStrong<Sequence>();
   command.acknowledged = DrawStrong<Sequence>();
   command.operation = Draw<Operation>();
+  if (DrawBool()) command.by = Draw<Revision>();
   if (ChangesMessages(command.operation)) command.stamp = Draw<ClusterTime>();
   return command;
 }
@@ -235,7 +237,7 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
   const auto range = [] {
     return KeyRange{.from = DrawBytes(), .to = DrawMaybe<std::string>()};
   };
-  switch (*rc::gen::inRange(0, 16)) {
+  switch (DrawInRange(0, 16)) {
     case 0:
       return Lookup{.registry = registry, .key = DrawBytes()};
     case 1:
@@ -243,13 +245,13 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
     case 2: {
       Keys keys{.registry = registry, .process = DrawMaybe<Pid>()};
       keys.after = DrawMaybe<std::string>();
-      keys.limit = *rc::gen::arbitrary<uint32_t>();
+      keys.limit = DrawNumber<uint32_t>();
       return keys;
     }
     case 3: {
       List list{.registry = registry, .range = range()};
       if (DrawBool()) list.after = Place{DrawBytes(), DrawStrong<Revision>()};
-      list.limit = *rc::gen::arbitrary<uint32_t>();
+      list.limit = DrawNumber<uint32_t>();
       return list;
     }
     case 4:
@@ -259,33 +261,33 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
       changes.process = DrawMaybe<Pid>();
       changes.after = DrawStrong<Revision>();
       changes.skip = DrawNumber();
-      changes.newest = static_cast<uint32_t>(changes.skip % 3);
-      if (changes.newest != 0) changes.through = changes.after + 1;
-      changes.wait = raft::Micros(*rc::gen::inRange<int64_t>(0, 100'000'000));
+      changes.newest = DrawNumber<uint32_t>();
+      if (changes.newest != 0) changes.through = Draw<Revision>();
+      changes.wait = Draw<raft::Duration>();
       return changes;
     }
     case 6:
       return Queue{.registry = registry,
                    .key = DrawBytes(),
                    .after = DrawStrong<Revision>(),
-                   .limit = *rc::gen::arbitrary<uint32_t>()};
+                   .limit = DrawNumber<uint32_t>()};
     case 7:
       return Metadata{.registry = registry};
     case 8:
-      return Sessions{Draw<SessionId>(), *rc::gen::arbitrary<uint32_t>()};
+      return Sessions{Draw<SessionId>(), DrawNumber<uint32_t>()};
     case 9:
       return Backup{
           .snapshot = {DrawStrong<raft::Index>(), DrawStrong<raft::Term>()},
           .at = {.offset = DrawNumber(),
                  .sequence = DrawNumber(),
-                 .checksum = *rc::gen::arbitrary<uint32_t>()}};
+                 .checksum = DrawNumber<uint32_t>()}};
     case 10:
       return ListAccounts{DrawBytes()};
     case 11:
       return ListRecords{.registry = registry,
                          .range = range(),
                          .after = DrawMaybe<std::string>(),
-                         .limit = *rc::gen::arbitrary<uint32_t>(),
+                         .limit = DrawNumber<uint32_t>(),
                          .keys_only = DrawBool()};
     case 12:
       return Draw<DueActors>();
@@ -299,12 +301,7 @@ inline ReadOperation DrawOf(Tag<ReadOperation>) {
   }
 }
 inline Freshness DrawOf(Tag<Freshness>) {
-  Freshness freshness;
-  if (DrawBool()) freshness.at_least = DrawStrong<Revision>();
-  if (DrawBool()) {
-    freshness.max_age = raft::Micros(*rc::gen::inRange<int64_t>(0, 1 << 30));
-  }
-  return freshness;
+  return {DrawMaybe<Revision>(), DrawMaybe<raft::Duration>()};
 }
 inline RegistrationChange DrawOf(Tag<RegistrationChange>) {
   RegistrationChange change;
@@ -312,7 +309,7 @@ inline RegistrationChange DrawOf(Tag<RegistrationChange>) {
   change.key = DrawBytes();
   change.registration = Draw<Registration>();
   change.before = DrawMaybe<Value>();
-  change.gone = static_cast<Reason>(*rc::gen::inRange(0, 7));
+  change.gone = DrawUpTo(Reason::kConnectionClosed);
   return change;
 }
 inline RegistryInfo DrawOf(Tag<RegistryInfo>) {
@@ -322,6 +319,10 @@ inline RegistryInfo DrawOf(Tag<RegistryInfo>) {
   info.registrations = DrawNumber();
   info.created = DrawStrong<Revision>();
   return info;
+}
+inline AccountInfo DrawOf(Tag<AccountInfo>) {
+  return {DrawBytes(),      DrawSome<Grant>(),      DrawSome<std::string>(),
+          Draw<Revision>(), DrawNumber<uint32_t>(), DrawNumber()};
 }
 inline ReadReply DrawOf(Tag<ReadReply>) {
   ReadReply reply;
@@ -335,55 +336,43 @@ inline ReadReply DrawOf(Tag<ReadReply>) {
   reply.registries = DrawSome<RegistryInfo>();
   reply.changes = DrawSome<RegistrationChange>();
   reply.identities = DrawIdentities();
-  if (DrawBool()) reply.age = kAgeUnknown;
+  reply.age = DrawMaybe<raft::Duration>();
   reply.messages = DrawMaybe<MessagePage>();
   if (reply.messages) reply.keys.resize(reply.messages->messages.size());
-  if (DrawBool()) {
-    reply.backup = BackupPiece{
-        .cluster = DrawStrong<raft::ClusterId>(),
-        .snapshot = {.last = {.index = DrawStrong<raft::Index>()},
-                     .digest = {.high = DrawNumber(), .low = DrawNumber()},
-                     .origin = {.slot = 2, .incarnation = 1}},
-        .members = raft::Bytes(DrawBytes()),
-        .at = {.offset = DrawNumber()},
-        .slices = {{.checksum = 7, .payload = raft::Bytes(DrawBytes())}},
-        .end = DrawBool()};
-  }
-  if (DrawBool()) {
-    const auto session = DrawStrong<SessionId>();
-    reply.sessions.push_back({.session = session,
-                              .ttl = raft::Millis(1000),
-                              .registrations = DrawNumber(),
-                              .host = DrawBytes()});
-  }
-  if (DrawBool()) {
-    const auto session = DrawStrong<SessionId>();
-    reply.hosts.push_back({.session = session, .address = DrawBytes()});
-  }
+  reply.backup = DrawMaybe<BackupPiece>();
+  reply.sessions = DrawSome<SessionInfo>();
+  reply.hosts = DrawSome<Host>();
+  reply.accounts = DrawSome<AccountInfo>();
+  if (DrawBool()) reply.history = DrawHistoryPage(reply.changes.size());
+  reply.reload = DrawUpTo(ReloadCause::kOtherCluster);
+  reply.call_denied = DrawBool();
   return reply;
 }
 
-inline raft::NodeId DrawOf(Tag<raft::NodeId>) {
-  const uint8_t slot = *rc::gen::arbitrary<uint8_t>();
-  return {.slot = slot, .incarnation = *rc::gen::arbitrary<uint32_t>()};
-}
 inline MemberStatus DrawOf(Tag<MemberStatus>) {
   MemberStatus member;
   member.node = Draw<raft::NodeId>();
   member.peer_address = DrawBytes();
   member.client_address = DrawBytes();
+  // On the wire, a member without any standing is a voter of an old release.
+  member.before = DrawUpTo(raft::Standing::kVoter);
+  member.after = DrawUpTo(raft::Standing::kVoter);
+  if (member.before == raft::Standing::kNone && member.after == member.before) {
+    member.after = raft::Standing::kLearner;
+  }
+  member.promote = DrawBool();
   return member;
 }
 inline raft::VersionHeld DrawOf(Tag<raft::VersionHeld>) {
   return {.node = Draw<raft::NodeId>(),
-          .versions = {raft::Version(*rc::gen::arbitrary<uint32_t>()),
-                       raft::Version(*rc::gen::arbitrary<uint32_t>())}};
+          .versions = {raft::Version(DrawNumber<uint32_t>()),
+                       raft::Version(DrawNumber<uint32_t>())}};
 }
 inline StatusReply DrawOf(Tag<StatusReply>) {
   StatusReply status;
   status.cluster = DrawStrong<raft::ClusterId>();
   status.node = Draw<raft::NodeId>();
-  status.role = static_cast<raft::Role>(*rc::gen::inRange(0, 4));
+  status.role = DrawUpTo(raft::Role::kLeader);
   status.leader = Draw<raft::NodeId>();
   status.term = DrawStrong<raft::Term>();
   status.commit = DrawStrong<raft::Index>();
@@ -394,20 +383,24 @@ inline StatusReply DrawOf(Tag<StatusReply>) {
   status.sessions = DrawNumber();
   status.registrations = DrawNumber();
   status.members = DrawSome<MemberStatus>();
-  status.version = raft::Version(*rc::gen::inRange<uint32_t>(1, 9));
+  status.version = Draw<raft::Version>();
   status.version_held = DrawSome<raft::VersionHeld>();
   for (std::string& name : DrawSome<std::string>()) {
     status.counters.emplace_back(std::move(name), DrawNumber());
   }
+  status.room = DrawUpTo(Room::kNone);
+  status.short_of_memory = DrawBool();
+  status.recorder = DrawMaybe<RecorderStatus>();
+  status.fetched = DrawMaybe<FetchReply>();
+  status.top = DrawBytes();
   return status;
 }
 
 inline raft::MemberChange DrawOf(Tag<raft::MemberChange>) {
-  raft::MemberChange change{
-      .node = Draw<raft::NodeId>(),
-      .to = static_cast<raft::Standing>(*rc::gen::inRange(0, 3)),
-      .promote = DrawBool(),
-      .replaces = Draw<raft::NodeId>()};
+  raft::MemberChange change{.node = Draw<raft::NodeId>(),
+                            .to = DrawUpTo(raft::Standing::kVoter),
+                            .promote = DrawBool(),
+                            .replaces = Draw<raft::NodeId>()};
   if (DrawBool()) {
     change.contact = ContactOf(
         {.peer_address = "p" + DrawBytes(), .client_address = DrawBytes()});
@@ -415,23 +408,34 @@ inline raft::MemberChange DrawOf(Tag<raft::MemberChange>) {
   return change;
 }
 inline KeepAliveRequest DrawOf(Tag<KeepAliveRequest>) {
-  const auto session = DrawStrong<SessionId>();
-  KeepAliveRequest keep_alive{.session = session,
-                              .acknowledged = DrawStrong<Sequence>()};
-  if (DrawBool()) {
-    keep_alive.grace = raft::Micros(*rc::gen::inRange<int64_t>(0, 1 << 30));
+  return {Draw<SessionId>(), DrawStrong<Sequence>(),
+          DrawMaybe<raft::Duration>(), Draw<Revision>()};
+}
+inline StatusRequest DrawOf(Tag<StatusRequest>) {
+  StatusRequest request{.top = DrawBool(),
+                        .host_report = DrawBytes(),
+                        .caller_report = DrawBytes()};
+  // The decoder accepts at most one of these three actions.
+  const int action = DrawInRange(0, 4);
+  request.save_recording = action == 1;
+  if (action == 2) request.member = Draw<raft::NodeId>();
+  if (action == 3) {
+    request.fetch = {DrawBool(), DrawBool() ? std::to_string(DrawNumber()) : "",
+                     DrawNumber()};
   }
-  return keep_alive;
+  return request;
 }
 inline ClientRequest DrawOf(Tag<ClientRequest>) {
   ClientRequest request;
   request.id = DrawNumber();
-  switch (*rc::gen::inRange(0, 6)) {
+  if (DrawBool()) request.forward_term = DrawStrong<raft::Term>();
+  switch (DrawInRange(0, 6)) {
     case 0:
       request.body = CommandRequest{.command = raft::Bytes(DrawBytes())};
       break;
     case 1:
       request.body = ReadRequest{.operation = Draw<ReadOperation>(),
+                                 .freshness = Draw<Freshness>(),
                                  .identities = DrawBool()};
       break;
     case 2:
@@ -445,7 +449,7 @@ inline ClientRequest DrawOf(Tag<ClientRequest>) {
           ChangeMembersRequest{.changes = DrawSome<raft::MemberChange>()};
       break;
     default:
-      request.body = StatusRequest{.save_recording = DrawBool()};
+      request.body = Draw<StatusRequest>();
   }
   return request;
 }
@@ -454,12 +458,14 @@ inline Failure DrawOf(Tag<Failure>) {
   failure.error = Draw<Error>();
   failure.detail = DrawBytes();
   failure.leader_address = DrawBytes();
+  failure.short_of = DrawUpTo(Shortage::kMemory);
   return failure;
 }
 inline ClientResponse DrawOf(Tag<ClientResponse>) {
   ClientResponse response;
   response.id = DrawNumber();
-  switch (*rc::gen::inRange(0, 7)) {
+  if (DrawBool()) response.forward_term = DrawStrong<raft::Term>();
+  switch (DrawInRange(0, 7)) {
     case 0:
       response.body = Draw<Failure>();
       break;
@@ -470,8 +476,9 @@ inline ClientResponse DrawOf(Tag<ClientResponse>) {
       response.body = Draw<ReadReply>();
       break;
     case 3:
-      response.body =
-          KeepAliveReply{.error = Draw<Error>(), .lease_only = DrawBool()};
+      response.body = KeepAliveReply{.error = Draw<Error>(),
+                                     .removals = DrawMaybe<Removals>(),
+                                     .lease_only = DrawBool()};
       break;
     case 4:
       response.body = TransferReply{.leader = Draw<raft::NodeId>()};

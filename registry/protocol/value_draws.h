@@ -4,7 +4,10 @@
 
 #include <rapidcheck.h>
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
+#include <string>
 
 #include "registry/protocol/draws.h"
 #include "registry/protocol/protocol.h"
@@ -13,15 +16,13 @@ namespace raregistry::registry::testing {
 
 inline SessionId DrawOf(Tag<SessionId>) { return DrawStrong<SessionId>(); }
 inline Revision DrawOf(Tag<Revision>) { return DrawStrong<Revision>(); }
-inline Error DrawOf(Tag<Error>) {
-  return static_cast<Error>(*rc::gen::inRange(0, 18));
-}
+inline Error DrawOf(Tag<Error>) { return DrawUpTo(Error::kConflict); }
 inline RegistryKind DrawOf(Tag<RegistryKind>) {
   return DrawBool() ? RegistryKind::kUnique : RegistryKind::kDuplicate;
 }
 inline Value DrawOf(Tag<Value>) {
   if (DrawBool()) return DrawBytes();
-  return *rc::gen::arbitrary<int64_t>();
+  return DrawNumber<int64_t>();
 }
 inline Pid DrawOf(Tag<Pid>) {
   const auto session = DrawStrong<SessionId>();
@@ -43,7 +44,7 @@ inline UpdateValue DrawOf(Tag<UpdateValue>) {
   if (DrawBool()) {
     update.change = SetValue{.value = Draw<Value>()};
   } else {
-    update.change = AddValue{.amount = *rc::gen::arbitrary<int64_t>()};
+    update.change = AddValue{.amount = DrawNumber<int64_t>()};
   }
   update.expected_modified = DrawMaybe<Revision>();
   update.process = DrawNumber();
@@ -56,7 +57,7 @@ inline Acknowledgement DrawOf(Tag<Acknowledgement>) {
   return {.session = session, .below = DrawStrong<Sequence>()};
 }
 inline raft::Duration DrawOf(Tag<raft::Duration>) {
-  return raft::Micros(*rc::gen::inRange<int64_t>(0, INT64_MAX));
+  return raft::Micros(static_cast<int64_t>(DrawNumber() & INT64_MAX));
 }
 inline SavedCall DrawOf(Tag<SavedCall>) {
   return {.session = Draw<SessionId>(),
@@ -69,10 +70,10 @@ inline ActorMessageId DrawOf(Tag<ActorMessageId>) {
   return DrawStrong<ActorMessageId>();
 }
 inline ClusterTime DrawOf(Tag<ClusterTime>) {
-  return ClusterTime(*rc::gen::inRange<int64_t>(0, kClusterTimeMax.micros()));
+  return ClusterTime(Draw<raft::Duration>().value() % kClusterTimeMax.micros());
 }
 inline OutgoingMessage DrawOf(Tag<OutgoingMessage>) {
-  return {static_cast<OutgoingMessage::Kind>(*rc::gen::inRange(0, 5)),
+  return {DrawUpTo(OutgoingMessage::Kind::kCancelTimers),
           DrawBytes(),
           DrawBytes(),
           DrawBytes(),
@@ -101,8 +102,8 @@ inline MessagePlace DrawOf(Tag<MessagePlace>) {
 }
 inline ActorMessage DrawOf(Tag<ActorMessage>) {
   return {Draw<ActorMessageId>(),
-          static_cast<ActorMessage::Kind>(*rc::gen::inRange(0, 4)),
-          *rc::gen::inRange<uint8_t>(0, 4),
+          DrawUpTo(ActorMessage::Kind::kFromSession),
+          DrawInRange<uint8_t>(0, 4),
           DrawBool(),
           static_cast<uint32_t>(DrawNumber()),
           DrawBytes(),
@@ -119,18 +120,14 @@ inline ActorMessage DrawOf(Tag<ActorMessage>) {
           Draw<ClusterTime>()};
 }
 inline ImportedMessage DrawOf(Tag<ImportedMessage>) {
-  return {DrawBytes(),
-          static_cast<ActorMessage::Kind>(*rc::gen::inRange(0, 4)),
-          DrawBytes(),
-          DrawBytes(),
-          DrawBytes(),
-          Draw<ClusterTime>(),
-          Draw<ClusterTime>(),
-          DrawBool()};
+  return {DrawBytes(),         DrawUpTo(ActorMessage::Kind::kFromSession),
+          DrawBytes(),         DrawBytes(),
+          DrawBytes(),         Draw<ClusterTime>(),
+          Draw<ClusterTime>(), DrawBool()};
 }
 inline DueActors::Host DrawOf(Tag<DueActors::Host>) {
   return {Draw<raft::Duration>(), DrawBool(),
-          static_cast<DueActors::Threads>(*rc::gen::inRange(0, 3))};
+          DrawUpTo(DueActors::Threads::kNone)};
 }
 inline DueActors DrawOf(Tag<DueActors>) {
   return {DrawBytes(),
@@ -143,7 +140,7 @@ inline DueActors DrawOf(Tag<DueActors>) {
 }
 inline DueActor DrawOf(Tag<DueActor>) {
   return {DrawBytes(), Draw<Pid>(), Draw<Revision>(), DrawBool(),
-          static_cast<DueActor::Advice>(*rc::gen::inRange(0, 3))};
+          DrawUpTo(DueActor::Advice::kMove)};
 }
 inline MessagePage DrawOf(Tag<MessagePage>) {
   return {DrawSome<DueActor>(),
@@ -156,6 +153,54 @@ inline MessagePage DrawOf(Tag<MessagePage>) {
           raft::Version(static_cast<uint32_t>(DrawNumber())),
           DrawBool(),
           DrawBytes()};
+}
+inline raft::NodeId DrawOf(Tag<raft::NodeId>) {
+  const auto slot = DrawNumber<uint8_t>();
+  if (slot == 0) return raft::kNobody;
+  return {.slot = slot, .incarnation = DrawNumber<uint32_t>()};
+}
+inline raft::Version DrawOf(Tag<raft::Version>) {
+  return std::max(DrawStrong<raft::Version>(), raft::kFirstVersion);
+}
+inline raft::SnapshotSlice DrawOf(Tag<raft::SnapshotSlice>) {
+  return {DrawNumber<uint32_t>(), raft::Bytes(DrawBytes())};
+}
+inline BackupPiece DrawOf(Tag<BackupPiece>) {
+  return {.cluster = DrawStrong<raft::ClusterId>(),
+          .snapshot = {.last = {Draw<Revision>(), DrawStrong<raft::Term>()},
+                       .digest = {.high = DrawNumber(), .low = DrawNumber()},
+                       .origin = Draw<raft::NodeId>()},
+          .members = raft::Bytes(DrawBytes()),
+          .version = Draw<raft::Version>(),
+          .at = {DrawNumber(), DrawNumber(), DrawNumber<uint32_t>()},
+          .slices = DrawSome<raft::SnapshotSlice>(),
+          .end = DrawBool()};
+}
+inline SessionInfo DrawOf(Tag<SessionInfo>) {
+  return {Draw<SessionId>(), Draw<raft::Duration>(), DrawNumber(), DrawBytes(),
+          DrawBytes()};
+}
+inline Host DrawOf(Tag<Host>) { return {Draw<SessionId>(), DrawBytes()}; }
+inline HistoryPage DrawHistoryPage(size_t changes) {
+  HistoryPage page{Draw<raft::NodeId>(), Draw<Revision>(),
+                   DrawNumber<int64_t>()};
+  page.notes.resize(changes);
+  for (HistoryNote& note : page.notes) {
+    note = {DrawUpTo(RemovalCause::kUnknown), DrawNumber<int64_t>()};
+  }
+  return page;
+}
+inline RecorderStatus DrawOf(Tag<RecorderStatus>) {
+  return {DrawNumber(), DrawNumber(), DrawNumber(), DrawBool(),
+          DrawBytes(),  DrawNumber(), DrawNumber(), DrawBytes()};
+}
+inline FetchReply DrawOf(Tag<FetchReply>) {
+  return {DrawBool(), DrawBytes(), DrawSome<std::string>(), DrawNumber(),
+          DrawBytes()};
+}
+inline uint64_t DrawOf(Tag<uint64_t>) { return DrawNumber(); }
+inline Removals DrawOf(Tag<Removals>) {
+  return {Draw<Revision>(), DrawSome<uint64_t>(), DrawBool()};
 }
 
 }  // namespace raregistry::registry::testing

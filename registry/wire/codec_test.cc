@@ -20,6 +20,7 @@ namespace raregistry::registry {
 namespace {
 
 using testing::Any;
+using testing::DrawInRange;
 
 // ------------------------------------------------------------- round trips
 
@@ -172,7 +173,7 @@ void ExpectHarmless(const std::string& bytes) {
 }
 
 RC_GTEST_PROP(Codec, GarbageIsHarmless, ()) {
-  ExpectHarmless(*rc::gen::arbitrary<std::string>());
+  ExpectHarmless(testing::DrawBytes());
 }
 
 RC_GTEST_PROP(Codec, DamagedMessagesAreHarmless, ()) {
@@ -181,12 +182,13 @@ RC_GTEST_PROP(Codec, DamagedMessagesAreHarmless, ()) {
       rc::gen::map(Any<ClientRequest>(), EncodeClientRequest),
       rc::gen::map(Any<ClientResponse>(), EncodeClientResponse));
   RC_PRE(!bytes.empty());
-  const int flips = *rc::gen::inRange(0, 4);
+  const int flips = DrawInRange(0, 4);
   for (int i = 0; i < flips; ++i) {
-    const size_t at = *rc::gen::inRange<size_t>(0, bytes.size());
-    bytes[at] = *rc::gen::arbitrary<char>();
+    const size_t at = DrawInRange<size_t>(0, bytes.size());
+    bytes[at] = *testing::AnyBits<char>();
   }
-  bytes.resize(*rc::gen::inRange<size_t>(0, bytes.size() + 1));
+  // Few truncated messages can be decoded, so half of the cases stay whole.
+  if (testing::DrawBool()) bytes.resize(DrawInRange<size_t>(0, bytes.size()));
   ExpectHarmless(bytes);
 }
 

@@ -2,6 +2,7 @@
 #include <fstream>
 #include <map>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -53,11 +54,11 @@ std::string StrayFields(raft::Version version) {
     if (since > version) numbers.push_back(number);
   }
   std::string bytes;
-  for (int left = *rc::gen::inRange(0, 4); left > 0; --left) {
+  for (int left = testing::DrawInRange(0, 4); left > 0; --left) {
     const int number = *rc::gen::elementOf(numbers);
     bytes +=
         *rc::gen::arbitrary<bool>()
-            ? Varint(number << 3) + Varint(*rc::gen::arbitrary<uint64_t>())
+            ? Varint(number << 3) + Varint(testing::DrawNumber())
             : Field(number, *rc::gen::oneOf(rc::gen::just(std::string()),
                                             rc::gen::arbitrary<std::string>()));
   }
@@ -97,7 +98,10 @@ RC_GTEST_PROP(EntryVersions, LaterAndUnknownFieldsChangeNothing, ()) {
     const std::optional<Command> meaning = DecodeEntry(plain, version);
     RC_ASSERT(DecodeEntry(stray, version) == meaning);
     RC_ASSERT(meaning.has_value() == (VersionOf(command.operation) <= version));
-    if (meaning) RC_ASSERT(meaning->operation == command.operation);
+    Operation expected = command.operation;
+    auto* const take = std::get_if<TakeMessages>(&expected);
+    if (take != nullptr && version < kSchedulingSince) take->allowance = {};
+    if (meaning) RC_ASSERT(meaning->operation == expected);
 
     StateMachine one = MachineAt(version);
     StateMachine other = one;

@@ -64,8 +64,9 @@ void ExpectFast(const Message& message) {
 }
 
 RC_GTEST_PROP(FastCodec, HandlesFrequentCommands,
-              (const std::string& name, const std::string& key, uint64_t id)) {
+              (const std::string& name, const std::string& key)) {
   using testing::Draw;
+  const uint64_t id = testing::DrawNumber();
   auto update = Draw<UpdateValue>();
   update.change = SetValue{Draw<Value>()};
   SaveRecord extended = testing::DrawExtendedSave();
@@ -95,10 +96,11 @@ RC_GTEST_PROP(FastCodec, HandlesFrequentCommands,
 }
 
 RC_GTEST_PROP(FastCodec, HandlesFrequentRequests,
-              (const std::string& name, const std::string& key, uint32_t id)) {
+              (const std::string& name, const std::string& key)) {
   using testing::Draw;
   using testing::DrawBool;
   using testing::DrawMaybe;
+  const auto id = testing::DrawNumber<uint32_t>();
   const KeyRange range{key, DrawMaybe<std::string>()};
   for (const ReadOperation& read : std::vector<ReadOperation>{
            Lookup{name, key},
@@ -111,14 +113,13 @@ RC_GTEST_PROP(FastCodec, HandlesFrequentRequests,
     ExpectFast(
         ClientRequest{id, ReadRequest{read, Draw<Freshness>(), DrawBool()}});
   }
-  auto keep_alive = Draw<KeepAliveRequest>();
-  keep_alive.removed_after = Draw<Revision>();
-  ExpectFast(ClientRequest{id, keep_alive, raft::Term(id % 3)});
+  ExpectFast(ClientRequest{id, Draw<KeepAliveRequest>(), raft::Term(id % 3)});
   ExpectFast(ClientRequest{id, CommandRequest{raft::Bytes(key)}});
 }
 
-RC_GTEST_PROP(FastCodec, HandlesFrequentResponses, (uint64_t id)) {
+RC_GTEST_PROP(FastCodec, HandlesFrequentResponses, ()) {
   using testing::Draw;
+  const uint64_t id = testing::DrawNumber();
   auto written = Draw<CommandReply>();
   written.conflicts.clear();
   ExpectFast(ClientResponse{id, written});
@@ -126,6 +127,9 @@ RC_GTEST_PROP(FastCodec, HandlesFrequentResponses, (uint64_t id)) {
   read.registries.clear();
   read.sessions.clear();
   read.backup.reset();
+  read.accounts.clear();
+  read.history.reset();
+  read.reload = ReloadCause::kUnknown;
   ExpectFast(ClientResponse{id, read});
   const Removals removals{Draw<Revision>(),
                           std::vector<uint64_t>(id % 20, id / 20),

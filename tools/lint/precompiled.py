@@ -12,7 +12,11 @@ import subprocess
 # A header that fewer sources include does not pay.
 SOURCES_MIN = 3
 # These declare names that hide others in most sources: `testing` and `Reply`.
-CLASHING = ("registry/protocol/generators.h", "registry/state/reply.h")
+CLASHING = (
+    "registry/protocol/draws.h",
+    "registry/protocol/generators.h",
+    "registry/state/reply.h",
+)
 # They must be equal for a precompiled header and all that use it; no check cares.
 SAME = ["-O2", "-fPIC", "-fno-semantic-interposition"]
 # With modules, which C++20 turns on, clang-tidy preprocesses every header once more.

@@ -11,6 +11,7 @@
 
 #include "registry/checker/history/history.h"
 #include "registry/checker/history/history_generator.h"
+#include "registry/protocol/draws.h"
 
 namespace raregistry::registry::checker {
 namespace {
@@ -223,16 +224,17 @@ TEST(LinearizabilityTest, GivesUpRatherThanGuess) {
 // ----------------------------------------------------------------- generated
 
 GeneratorOptions AnyOptions() {
+  using testing::DrawInRange;
   GeneratorOptions options;
-  options.seed = *rc::gen::arbitrary<uint64_t>();
-  options.clients = *rc::gen::inRange<size_t>(2, 8);
-  options.keys = *rc::gen::inRange<size_t>(1, 5);
-  options.operations = *rc::gen::inRange<size_t>(20, 250);
+  options.seed = *testing::AnyBits<uint64_t>();
+  options.clients = DrawInRange<size_t>(2, 8);
+  options.keys = DrawInRange<size_t>(1, 5);
+  options.operations = DrawInRange<size_t>(20, 250);
   options.kind =
       *rc::gen::element(RegistryKind::kUnique, RegistryKind::kDuplicate);
-  options.read_percent = *rc::gen::inRange<uint64_t>(20, 80);
-  options.open_percent = *rc::gen::inRange<uint64_t>(0, 12);
-  options.expire_percent = *rc::gen::inRange<uint64_t>(0, 4);
+  options.read_percent = DrawInRange<uint64_t>(20, 80);
+  options.open_percent = DrawInRange<uint64_t>(0, 12);
+  options.expire_percent = DrawInRange<uint64_t>(0, 4);
   return options;
 }
 

@@ -17,6 +17,8 @@
 #include <utility>
 #include <vector>
 
+#include "registry/protocol/draws.h"
+
 namespace {
 // All memory that this program got by `new` and has not freed.
 int64_t used_bytes = 0;
@@ -38,6 +40,8 @@ void operator delete(void* memory, size_t) noexcept { operator delete(memory); }
 
 namespace raregistry::registry {
 namespace {
+
+using testing::DrawInRange;
 
 using Place = std::pair<std::string, uint64_t>;
 
@@ -130,19 +134,19 @@ std::string DrawKey() {
                                  '\0', '\1', 'a', '\x7f', '\x80', '\xff')));
 }
 uint64_t DrawRevision() {
-  return *rc::gen::oneOf(rc::gen::inRange<uint64_t>(0, 4),
-                         rc::gen::inRange<uint64_t>(254, 258),
+  return *rc::gen::oneOf(rc::gen::element<uint64_t>(0, 1, 2, 3),
+                         rc::gen::element<uint64_t>(254, 255, 256, 257),
                          rc::gen::element<uint64_t>(
                              uint64_t{1} << 32, uint64_t{1} << 63, UINT64_MAX));
 }
 
 RC_GTEST_PROP(RadixTree, AnswersAsAnOrderedMap, ()) {
   TreeAndModel both;
-  const int steps = *rc::gen::inRange(0, 60);
+  const int steps = DrawInRange(0, 60);
   for (int i = 0; i < steps; ++i) {
     const Place place = {DrawKey(), DrawRevision()};
-    if (both.size() > 0 && *rc::gen::inRange(0, 3) == 0) {
-      both.Erase(both.At(*rc::gen::inRange<size_t>(0, both.size())));
+    if (both.size() > 0 && DrawInRange(0, 3) == 0) {
+      both.Erase(both.At(DrawInRange<size_t>(0, both.size())));
     } else {
       RC_ASSERT(both.Insert(place));
     }

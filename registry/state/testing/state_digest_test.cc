@@ -18,6 +18,8 @@ namespace raregistry::registry {
 
 namespace {
 
+using testing::DrawInRange;
+
 using Script = std::vector<Command>;
 
 StateMachine After(const Script& commands) {
@@ -59,7 +61,7 @@ RC_GTEST_PROP(StateDigest, WhatHasGoneLeavesNoTrace, ()) {
   both(Do(1, 1, CreateRegistry{.registry = "u"}));
   both(Do(1, 2,
           CreateRegistry{.registry = "d", .kind = RegistryKind::kDuplicate}));
-  const uint64_t guests = *rc::gen::inRange<uint64_t>(1, 4);
+  const uint64_t guests = DrawInRange<uint64_t>(1, 4);
   ExpireSessions expire;
   for (uint64_t i = 0; i < guests; ++i) {
     passing(Open("guest number " + std::to_string(i)));
@@ -68,15 +70,15 @@ RC_GTEST_PROP(StateDigest, WhatHasGoneLeavesNoTrace, ()) {
   const StateDigest before = without.digest();
   RC_ASSERT(with.digest() != before);
 
-  const int steps = *rc::gen::inRange(0, 40);
+  const int steps = DrawInRange(0, 40);
   for (int i = 0; i < steps; ++i) {
     const bool stays = testing::DrawBool();
-    const uint64_t guest = *rc::gen::inRange<uint64_t>(0, guests);
+    const uint64_t guest = DrawInRange<uint64_t>(0, guests);
     const std::string key =
-        (stays ? "stays-" : "goes-") + std::to_string(*rc::gen::inRange(0, 3));
+        (stays ? "stays-" : "goes-") + std::to_string(DrawInRange(0, 3));
     const std::string registry = testing::DrawBool() ? "u" : "d";
     Operation operation;
-    switch (*rc::gen::inRange(0, 4)) {
+    switch (DrawInRange(0, 4)) {
       case 0:
         operation = Unregister{.registry = registry, .key = key};
         break;

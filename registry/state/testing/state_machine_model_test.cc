@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <ostream>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -18,6 +19,8 @@
 
 namespace raregistry::registry {
 namespace {
+
+using testing::DrawInRange;
 
 // The thing itself: one replica that gets bytes, one that gets values.
 struct Replicas {
@@ -32,13 +35,13 @@ std::string Pick(std::vector<std::string> from) {
 }
 std::string PickRegistry() { return Pick({"u", "u", "d", "d", "missing"}); }
 std::string PickKey() { return Pick({"a", "b", "c"}); }
-uint64_t PickProcess() { return *rc::gen::inRange<uint64_t>(0, 2); }
+uint64_t PickProcess() { return DrawInRange<uint64_t>(0, 2); }
 Value PickValue() {
-  switch (*rc::gen::inRange(0, 3)) {
+  switch (DrawInRange(0, 3)) {
     case 0:
       return Pick({"", "v", "w"});
     case 1:
-      return *rc::gen::inRange<int64_t>(-2, 3);
+      return DrawInRange<int64_t>(-2, 3);
     default:
       return *rc::gen::elementOf(std::vector<int64_t>{INT64_MIN, INT64_MAX});
   }
@@ -47,7 +50,7 @@ SessionId PickSession(const TrackedModel& model) {
   const size_t count = model.opened().size();
   if (count == 0) return SessionId(1);
   // The newest is most likely open.
-  const size_t back = *rc::gen::inRange<size_t>(0, std::min<size_t>(count, 4));
+  const size_t back = DrawInRange<size_t>(0, std::min<size_t>(count, 4));
   return model.opened()[count - 1 - back];
 }
 
@@ -61,7 +64,7 @@ ActFor::What PickActing() {
   const std::string registry = PickRegistry();
   const std::string key = PickKey();
   const uint64_t process = PickProcess();
-  switch (*rc::gen::inRange(0, 9)) {
+  switch (DrawInRange(0, 9)) {
     case 0:
       return StayOpen{};
     case 1:
@@ -85,18 +88,18 @@ ActFor::What PickActing() {
 
 ActFor PickActFor(const TrackedModel& model) {
   ActFor act{.nonce = Pick({"nonce-one", "nonce-two", "nonce-four"}),
-             .holds = *rc::gen::inRange(0, 4) == 0,
+             .holds = DrawInRange(0, 4) == 0,
              .what = PickActing()};
-  if (*rc::gen::inRange(0, 4) > 0) act.ttl = raft::Millis(10'000);
-  if (*rc::gen::inRange(0, 4) == 0) {
+  if (DrawInRange(0, 4) > 0) act.ttl = raft::Millis(10'000);
+  if (DrawInRange(0, 4) == 0) {
     const uint64_t now = model.applied().value();
-    act.held = Revision(*rc::gen::inRange<uint64_t>(0, now + 1));
+    act.held = Revision(DrawInRange<uint64_t>(0, now + 1));
   }
   if (std::holds_alternative<UpdateValue>(act.what)) {
-    act.sequence = Sequence(*rc::gen::inRange<uint64_t>(0, 6));
+    act.sequence = Sequence(DrawInRange<uint64_t>(0, 6));
   }
   // Now and then a guard is on a command that cannot have it.
-  const bool anywhere = *rc::gen::inRange(0, 10) == 0;
+  const bool anywhere = DrawInRange(0, 10) == 0;
   if (anywhere || std::holds_alternative<Register>(act.what) ||
       std::holds_alternative<Claim>(act.what)) {
     act.kind = testing::DrawMaybe<RegistryKind>();
@@ -111,7 +114,7 @@ std::string SecretOf(char which) {
   return std::string(kSecretHashBytes, which);
 }
 Caller PickCaller() {
-  switch (*rc::gen::inRange(0, 8)) {
+  switch (DrawInRange(0, 8)) {
     case 0:
     case 1:
       return {};
@@ -127,9 +130,9 @@ Caller PickCaller() {
 
 std::vector<Grant> PickGrants() {
   std::vector<Grant> grants;
-  for (int more = *rc::gen::inRange(0, 3); more > 0; --more) {
+  for (int more = DrawInRange(0, 3); more > 0; --more) {
     Grant& grant = grants.emplace_back();
-    grant.right = static_cast<Right>(*rc::gen::inRange(1, 6));
+    grant.right = static_cast<Right>(DrawInRange(1, 6));
     if (grant.right == Right::kCluster || testing::DrawBool()) continue;
     grant.registry = PickRegistry();
     grant.prefix = Pick({"", "a", "b", "bb"});
@@ -140,7 +143,7 @@ std::vector<Grant> PickGrants() {
 ChangeAccount PickChangeOfAccount() {
   ChangeAccount change{.account = Pick({"orders", "admin", "anonymous", "b"})};
   const std::string secret = SecretOf(Pick({"A", "B", "C"})[0]);
-  switch (*rc::gen::inRange(0, 6)) {
+  switch (DrawInRange(0, 6)) {
     case 0:
       change.what = RemoveAccount{};
       break;
@@ -164,8 +167,8 @@ Operation PickOperation(const TrackedModel& model) {
   const std::string registry = PickRegistry();
   const std::string key = PickKey();
   const uint64_t process = PickProcess();
-  const bool any_owner = *rc::gen::inRange(0, 6) == 0;
-  const int kind = *rc::gen::inRange(0, 70);
+  const bool any_owner = DrawInRange(0, 6) == 0;
+  const int kind = DrawInRange(0, 70);
   if (kind < 15) {
     return Register{.registry = registry,
                     .key = key,
@@ -173,8 +176,11 @@ Operation PickOperation(const TrackedModel& model) {
                     .process = process};
   }
   if (kind < 21 && any_owner && testing::DrawBool()) {
-    ForceRelease force{registry, key,
-                       Revision(*rc::gen::inRange<uint64_t>(0, 12))};
+    ForceRelease force{registry, key, Revision(DrawInRange<uint64_t>(0, 12))};
+    if (!model.Held().empty() && DrawInRange(0, 4) > 0) {
+      const HeldName held = *rc::gen::elementOf(model.Held());
+      force = {held.registry, held.key, held.registration.revision};
+    }
     if (testing::DrawBool()) force.record = testing::DrawBool() ? "v" : "";
     return force;
   }
@@ -197,7 +203,7 @@ Operation PickOperation(const TrackedModel& model) {
         registry == "d" ? RegistryKind::kDuplicate : RegistryKind::kUnique;
     const RegistryKind any = testing::Draw<RegistryKind>();
     return CreateRegistry{.registry = registry == "missing" ? "u" : registry,
-                          .kind = *rc::gen::inRange(0, 3) == 0 ? any : usual};
+                          .kind = DrawInRange(0, 3) == 0 ? any : usual};
   }
   if (kind < 50) {
     return Claim{.registry = registry,
@@ -229,7 +235,7 @@ void PickUpdateByHolder(const TrackedModel& model, Command* command) {
                      .key = entry.key,
                      .change = PickChange(),
                      .process = held.pid.local};
-  switch (*rc::gen::inRange(0, 4)) {
+  switch (DrawInRange(0, 4)) {
     case 0:
       update.expected_modified = held.revision;  // right until the first one
       break;
@@ -245,20 +251,20 @@ void PickUpdateByHolder(const TrackedModel& model, Command* command) {
 
 uint64_t PickSequence(const TrackedModel& model, SessionId session) {
   const uint64_t next = model.NextSequence(session);
-  switch (*rc::gen::inRange(0, 12)) {
+  switch (DrawInRange(0, 12)) {
     case 0:  // one that is known, forgotten or left out
-      return *rc::gen::inRange<uint64_t>(1, next + 1);
+      return DrawInRange<uint64_t>(1, next + 1);
     case 1:  // a gap
-      return next + *rc::gen::inRange<uint64_t>(0, 4);
+      return next + DrawInRange<uint64_t>(0, 4);
     case 2:  // across the window
-      return next + *rc::gen::inRange<uint64_t>(1020, 1028);
+      return next + DrawInRange<uint64_t>(1020, 1028);
     default:
       return next;
   }
 }
 
 Command PickUnsigned(const TrackedModel& model) {
-  switch (*rc::gen::inRange(0, 25)) {
+  switch (DrawInRange(0, 25)) {
     case 0:
     case 1:
       return {.operation = OpenSession{
@@ -275,21 +281,21 @@ Command PickUnsigned(const TrackedModel& model) {
       return {.operation = expire};
     }
     case 3: {
-      MarkSessions mark{.eighths = *rc::gen::inRange(0u, 5u)};
+      MarkSessions mark{.eighths = DrawInRange(0u, 5u)};
       mark.sessions = {PickSession(model), PickSession(model)};
       return {.operation = mark};
     }
     case 4:
-      return {.operation = ForgetReplies{
-                  {{PickSession(model),
-                    Sequence(*rc::gen::inRange<uint64_t>(0, 6))}}}};
+      return {
+          .operation = ForgetReplies{
+              {{PickSession(model), Sequence(DrawInRange<uint64_t>(0, 6))}}}};
     case 5:
       return {.operation = TakeAdminSecret{SecretOf(Pick({"A", "D"})[0])}};
     case 6:  // anything, most of it not fit for the log
       return testing::Draw<Command>();
     default: {
       Command command;
-      if (!model.Held().empty() && *rc::gen::inRange(0, 4) == 0) {
+      if (!model.Held().empty() && DrawInRange(0, 4) == 0) {
         PickUpdateByHolder(model, &command);
       } else {
         command.session = PickSession(model);
@@ -297,7 +303,7 @@ Command PickUnsigned(const TrackedModel& model) {
       }
       const uint64_t sequence = PickSequence(model, command.session);
       command.sequence = Sequence(sequence);
-      const uint64_t behind = *rc::gen::inRange<uint64_t>(0, 8);
+      const uint64_t behind = DrawInRange<uint64_t>(0, 8);
       command.acknowledged =
           Sequence(sequence > behind ? sequence - behind : 0);
       return command;
@@ -307,10 +313,11 @@ Command PickUnsigned(const TrackedModel& model) {
 
 Command PickCommand(const TrackedModel& model) {
   Command command = PickUnsigned(model);
+  command.by = Revision();  // An entry of an early version has no such field.
   if (model.version() < ChangeAccount::kSince) return command;
   // Now and then the secret was changed since, or was never one.
-  const Revision other(*rc::gen::inRange(0, 20));
-  const bool known = *rc::gen::inRange(0, 16) > 0;
+  const Revision other(DrawInRange(0, 20));
+  const bool known = DrawInRange(0, 16) > 0;
   command.by =
       known ? model.SignatureOf(PickCaller()).value_or(Revision()) : other;
   return command;
@@ -378,7 +385,7 @@ struct Rise : StateCommand {
 
 // How far a replica has come with what ended sessions held shows nowhere.
 struct FreeSome : StateCommand {
-  uint64_t most = *rc::gen::inRange<uint64_t>(1, 4);
+  uint64_t most = DrawInRange<uint64_t>(1, 4);
 
   void run(const TrackedModel&, Replicas& replicas) const override {
     const StateDigest before = replicas.second.digest();
@@ -396,7 +403,7 @@ struct Resend : StateCommand {
 
   explicit Resend(const TrackedModel& model) {
     RC_PRE(!model.history().empty());
-    place = *rc::gen::inRange<size_t>(0, model.history().size());
+    place = DrawInRange<size_t>(0, model.history().size());
   }
 
   const LogCommand& Of(const TrackedModel& model) const {
@@ -423,7 +430,7 @@ struct ReadOne : StateCommand {
 
   explicit ReadOne(const TrackedModel& model) {
     const std::string registry = PickRegistry();
-    switch (*rc::gen::inRange(0, 9)) {
+    switch (DrawInRange(0, 9)) {
       case 0:
         operation = Lookup{.registry = registry, .key = PickKey()};
         break;
@@ -444,22 +451,22 @@ struct ReadOne : StateCommand {
           keys.process = Pid{.session = session, .local = PickProcess()};
         }
         if (testing::DrawBool()) keys.after = Pick({"", "a", "aa", "b", "c"});
-        keys.limit = *rc::gen::inRange<uint32_t>(0, 5);
+        keys.limit = DrawInRange<uint32_t>(0, 5);
         operation = keys;
         break;
       }
       case 3:
         operation = Queue{.registry = registry,
                           .key = PickKey(),
-                          .after = Revision(*rc::gen::inRange(0, 20)),
-                          .limit = *rc::gen::inRange<uint32_t>(0, 3)};
+                          .after = Revision(DrawInRange(0, 20)),
+                          .limit = DrawInRange<uint32_t>(0, 3)};
         break;
       case 4:
         operation = Metadata{.registry = registry};
         break;
       case 5:
-        operation = Sessions{.after = SessionId(*rc::gen::inRange(0, 9)),
-                             .limit = *rc::gen::inRange<uint32_t>(0, 3)};
+        operation = Sessions{.after = SessionId(DrawInRange(0, 9)),
+                             .limit = DrawInRange<uint32_t>(0, 3)};
         break;
       case 6:
         operation = ListAccounts{Pick({"", "admin", "b"})};
@@ -540,6 +547,30 @@ Replicas Prepare(bool guarded, TrackedModel* model) {
     model->Apply(taken);
   }
   return replicas;
+}
+
+// Counts the alternatives that `pick` returns at RapidCheck's smallest size.
+size_t CountAlternatives(size_t (*pick)(const TrackedModel&)) {
+  const TrackedModel model;
+  const auto picks = rc::gen::exec([&] { return pick(model); });
+  std::set<size_t> seen;
+  for (int i = 0; i < 5'000; ++i) seen.insert(picks(rc::Random(i), 0).value());
+  return seen.size();
+}
+
+// Records, messages and the remaining reads have their own model tests.
+TEST(StateMachineModel, PicksEveryAlternative) {
+  EXPECT_EQ(CountAlternatives([](auto& model) {
+              return PickCommand(model).operation.index();
+            }),
+            std::variant_size_v<Operation::BaseVariant>);
+  EXPECT_EQ(CountAlternatives(
+                [](auto& model) { return PickOperation(model).index(); }),
+            13u);
+  EXPECT_EQ(CountAlternatives([](auto&) { return PickActing().index(); }), 7u);
+  EXPECT_EQ(CountAlternatives(
+                [](auto& model) { return ReadOne(model).operation.index(); }),
+            9u);
 }
 
 RC_GTEST_PROP(StateMachineModel, AnswersAsTheModel, ()) {
