@@ -11,8 +11,11 @@ namespace raregistry::sim {
 HttpConnection HttpCaller::Start(HttpCall call) {
   const ClientContext& context = *http_->actors;
   Draws draws(context.seed, Stream::kConnection, process_, ++started_, 2);
-  const auto node =
-      static_cast<uint32_t>(draws.Below(context.endpoints.size()));
+  const size_t nodes = context.endpoints.size();
+  const auto failed = failed_at_.find(call.target);
+  const auto node = static_cast<uint32_t>(failed == failed_at_.end()
+                                              ? draws.Below(nodes)
+                                              : (failed->second + 1) % nodes);
   const HttpConnection id = http_->network.Connect(process_, node);
   if (context.narrator) {
     context.Narrate(
@@ -27,7 +30,7 @@ HttpConnection HttpCaller::Start(HttpCall call) {
                                    .last_event_id = call.last_event_id,
                                    .body = call.body}});
   const raft::Time deadline = now_ + context.distance.Timeout(call.timeout);
-  open_.emplace(id, Open{std::move(call), deadline});
+  open_.emplace(id, Open{std::move(call), deadline, node});
   return id;
 }
 
@@ -68,17 +71,28 @@ void HttpCaller::RunCallbacks() {
     const auto late = std::ranges::find_if(
         open_, [&](const auto& one) { return one.second.deadline <= now_; });
     if (late == open_.end()) return;
-    const auto on_response = late->second.call.on_response;
+    const Open open = late->second;
     Close(late->first);
-    on_response(nullptr);
+    Respond(open, nullptr);
   }
+}
+
+void HttpCaller::Respond(const Open& open,
+                         const registry::HttpResponse* response) {
+  if (response == nullptr || response->status >= 500) {
+    failed_at_[open.call.target] = open.node;
+  } else {
+    failed_at_.erase(open.call.target);
+  }
+  open.call.on_response(response);
 }
 
 // A callback may close the connection, so each one is called on a copy.
 void HttpCaller::OnMessage(const HttpMessage& message) {
   const auto found = open_.find(message.connection);
   if (found == open_.end()) return;
-  const HttpCall call = found->second.call;
+  const Open open = found->second;
+  const HttpCall& call = open.call;
   const bool begun = found->second.deadline == raft::Time::Never();
   if (http_->actors->narrator) {
     http_->actors->Narrate(process_, raft::Describe(message));
@@ -89,13 +103,13 @@ void HttpCaller::OnMessage(const HttpMessage& message) {
       return;
     case HttpMessage::Kind::kStreamBegin:
       found->second.deadline = raft::Time::Never();
-      return call.on_response(&message.response);
+      return Respond(open, &message.response);
     case HttpMessage::Kind::kResponse:
       open_.erase(found);
-      return call.on_response(&message.response);
+      return Respond(open, &message.response);
     default:
       open_.erase(found);
-      if (!begun) return call.on_response(nullptr);
+      if (!begun) return Respond(open, nullptr);
       if (call.on_end) call.on_end();
   }
 }

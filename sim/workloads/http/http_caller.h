@@ -35,7 +35,8 @@ class HttpCaller {
   HttpCaller(HttpContext* http, Process process)
       : http_(http), process_(process) {}
 
-  // Sends the request to a random node.
+  // Sends the request to a random node. A retry goes to the next node instead,
+  // so that a client cannot miss the only working node again and again.
   HttpConnection Start(HttpCall call);
   // Closes the connection, if it is open. No callback follows.
   void Close(HttpConnection connection);
@@ -54,15 +55,19 @@ class HttpCaller {
   struct Open {
     HttpCall call;
     raft::Time deadline;  // Never, once the response has begun.
+    uint32_t node = 0;
   };
 
   void OnMessage(const HttpMessage& message);
+  void Respond(const Open& open, const registry::HttpResponse* response);
 
   HttpContext* const http_;
   const Process process_;
   raft::Time now_;
   uint64_t started_ = 0;
   std::map<HttpConnection, Open> open_;
+  // For each target whose latest request has failed, the node of that request.
+  std::map<std::string, uint32_t> failed_at_;
 };
 
 }  // namespace raregistry::sim
