@@ -192,6 +192,15 @@ RC_GTEST_PROP(Codec, DamagedMessagesAreHarmless, ()) {
   ExpectHarmless(bytes);
 }
 
+TEST(Codec, NobodyHasNoIncarnation) {
+  wire::ClientRequest request;
+  request.set_id(1);
+  request.mutable_transfer()->mutable_to()->set_incarnation(7);
+  const auto decoded = DecodeClientRequest(request.SerializeAsString());
+  ASSERT_TRUE(decoded.has_value());
+  EXPECT_TRUE(std::get<TransferRequest>(decoded->body).to == raft::kNobody);
+}
+
 // ------------------------------------------- what a message cannot leave out
 
 std::string Wire(void (*fill)(wire::Command*)) {

@@ -26,7 +26,8 @@ void ToWire(raft::NodeId in, wire::Member* out) {
 bool FromWire(const wire::Member& in, raft::NodeId* out) {
   if (in.slot() > UINT8_MAX) return false;
   out->slot = static_cast<uint8_t>(in.slot());
-  out->incarnation = in.incarnation();
+  // Slot 0 is "nobody", which the encoder omits together with its incarnation.
+  out->incarnation = out->valid() ? in.incarnation() : 0;
   return true;
 }
 
