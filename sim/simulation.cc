@@ -230,6 +230,7 @@ SimulationResult World::Result() {
   result.violations = violations_.list();
   result.strikes = injector_.strikes();
   if (violations_.empty()) result.unissued = workload_.Unissued();
+  result.responses = workload_.responses();
   result.digest = trail_.digest();
   result.steps = trail_.steps();
   result.events = events_;

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -37,6 +38,9 @@ struct SimulationResult {
   std::vector<Violation> violations;  // empty: nothing was wrong
   std::vector<Strike> strikes;        // of the faults that were due
   std::vector<size_t> unissued;  // operations, unless a violation came first
+  // What the clients got, by the position in Scenario::operations. An operation
+  // is missing if its client died first, or if the run ended.
+  std::map<size_t, registry::CallResult> responses;
   uint64_t digest = 0;  // over every (time, process, event, effects)
   uint64_t steps = 0;   // of nodes and clients, and digests of the whole state
   uint64_t events = 0;  // of the scheduler

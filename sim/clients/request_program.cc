@@ -60,6 +60,13 @@ void RequestProgram::Restart() {
 
 void RequestProgram::Call(registry::CallBody body, Done done) {
   if (!up()) return;
+  if (std::holds_alternative<registry::Operation>(body)) {
+    done = [this, asked = context_->scheduler->now(),
+            done = std::move(done)](const registry::CallResult& result) {
+      context_->trail->writes().OnWaited(asked, context_->scheduler->now());
+      done(result);
+    };
+  }
   calls_[++last_call_] = std::move(done);
   if (context_->calls) {
     context_->ShowCall(process_, std::to_string(last_call_.value()),

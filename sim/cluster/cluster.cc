@@ -268,7 +268,8 @@ void Cluster::Observe(uint32_t node, const registry::Event& event,
                                .event = event,
                                .effects = effects,
                                .state = at(node).replica->node(),
-                               .founding = at(node).replica->founding_id()});
+                               .founding = at(node).replica->founding_id(),
+                               .turns = at(node).turns});
   }
   for (const registry::Effect& effect : effects) {
     if (const auto* probe = std::get_if<raft::Probe>(&effect)) {

@@ -84,10 +84,14 @@ struct NodeObserver {
     const registry::Effects& effects;
     const registry::Node& state;
     raft::FoundingId founding;
+    const Turns& turns;
   };
   std::function<void(const Step& step)> on_step;  // may be null
   std::function<void(uint32_t node)> on_end;      // likewise
   std::function<void(const registry::ReplicaOptions&)> on_boot;  // likewise
+  // Receives a sentence when a node refuses to start, or halts because its disk
+  // has failed. It may be null.
+  std::function<void(Instant, uint32_t node, const std::string&)> on_failure;
 };
 
 struct ClusterOptions {
@@ -237,6 +241,7 @@ struct NodeDigest {
 struct Deviation {
   std::string_view why = {};
   bool withheld = true;
+  std::string place = {};  // see Strike::place
 };
 
 // What an armed fault waits for. The first four are those of OperationClass.
@@ -481,6 +486,7 @@ class Cluster {
   Copies CopiesNow() const;
   void OnBooted(uint32_t node);
   void OnHalt(uint32_t node);
+  void ReportFailure(uint32_t node, const std::string& text) const;
   void OnRefusal(uint32_t node, const absl::Status& status);
   absl::Status OnFileOperation(uint32_t node, const FileOperation& operation);
   // cluster_wall_clocks.cc

@@ -244,8 +244,8 @@ Deviation Cluster::DamageDisk(uint32_t node, DamageKind kind, uint64_t draw) {
             what);
     return {};
   }
-  const Deviation deviation = ChargeDamage(node, damage, copies);
-  if (deviation.why.empty()) victim.disk.Damage(kind, draw);
+  Deviation deviation = ChargeDamage(node, damage, copies);
+  if (deviation.why.empty()) deviation.place = victim.disk.Damage(kind, draw);
   return deviation;
 }
 
@@ -293,11 +293,18 @@ void Cluster::OnBooted(uint32_t node) {
       image.ok() ? std::optional<DiskState>(*std::move(image)) : std::nullopt);
 }
 
+void Cluster::ReportFailure(uint32_t node, const std::string& text) const {
+  if (!options_.observer.on_failure) return;
+  options_.observer.on_failure(scheduler_->now(), node,
+                               "n" + std::to_string(node + 1) + " " + text);
+}
+
 // The node does not start. If its disk refused an operation, it is started
 // again soon, as often as it takes. If its disk was damaged, it stays down.
 // Otherwise nothing excuses it.
 void Cluster::OnRefusal(uint32_t node, const absl::Status& status) {
   Node& refusing = at(node);
+  ReportFailure(node, "refuses to start: " + std::string(status.message()));
   if (refusing.disk.effects().failures() == refusing.failures_at_boot) {
     if (!budget_.damaged(copy(node))) NoticeGrownDamage(node);
     const bool lost = budget_.OnRefused(copy(node));
@@ -330,6 +337,9 @@ void Cluster::OnHalt(uint32_t node) {
   ++effects_.halts;
   const std::string reason =
       ToString(id(node)) + " stops: " + halted.replica->halt_reason();
+  if (!halted.found_lost) {
+    ReportFailure(node, "halts: " + halted.replica->halt_reason());
+  }
   violations_->Judged(halted.found_lost ? "lost_copy" : "halt");
   if (halted.found_lost) {
     const bool lost = budget_.OnHalted(copy(node), CopiesNow());

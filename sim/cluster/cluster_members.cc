@@ -282,6 +282,7 @@ bool Cluster::RefusedAsTooOld(uint32_t node, const absl::Status& status) {
       !absl::IsFailedPrecondition(status)) {
     return false;
   }
+  ReportFailure(node, "is upgraded, because its old release refuses to start");
   ++effects_.releases_refused;
   refusing.versions = raft::kNewestVersions;
   refusing.behavior = {};

@@ -89,6 +89,7 @@ void FaultInjector::Begin(Strike strike, const Fault& fault) {
 // Adds to the record of the fault that is beginning.
 void FaultInjector::Report(const Deviation& deviation) {
   Strike& strike = strikes_.back();
+  strike.place += deviation.place;
   if (deviation.why.empty() || strike.withheld) return;
   if (!strike.problem.empty()) strike.problem += "; ";
   strike.problem += deviation.why;

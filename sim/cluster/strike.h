@@ -21,6 +21,7 @@ struct Strike {
   // empty if the fault struck as planned.
   std::string problem = {};
   bool withheld = false;
+  std::string place = {};  // the file and the offset that it has corrupted
 };
 
 // These examine a fault just before it begins, and return an empty string if

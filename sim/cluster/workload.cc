@@ -212,8 +212,10 @@ void Workload::RunTurn(uint32_t client) {
     Dispatch(input, running.link.get());
   }
   for (const TimedOperation* due : std::exchange(running.due, {})) {
-    if (due != &running.probe) issued_[due - operations_.data()] = true;
-    Issue(client, BodyOf(client, *due));
+    std::optional<size_t> position;
+    if (due != &running.probe) position = due - operations_.data();
+    if (position.has_value()) issued_[*position] = true;
+    Issue(client, BodyOf(client, *due), false, position);
   }
   if (std::exchange(running.progress_due, false)) {
     Issue(client,
@@ -241,7 +243,8 @@ void Workload::RunTurn(uint32_t client) {
 
 // ------------------------------------------------------------------- calls
 
-void Workload::Issue(uint32_t client, CallBody body, bool progress) {
+void Workload::Issue(uint32_t client, CallBody body, bool progress,
+                     std::optional<size_t> position) {
   Client& caller = at(client);
   std::optional<registry::checker::HistoryOperation> operation;
   if (const auto* command = std::get_if<Operation>(&body)) {
@@ -258,7 +261,8 @@ void Workload::Issue(uint32_t client, CallBody body, bool progress) {
   Pending pending{.body = body,
                   .progress = progress,
                   .known = order_.acknowledged(),
-                  .asked = scheduler_->now()};
+                  .asked = scheduler_->now(),
+                  .position = position};
   if (operation.has_value()) {
     pending.in_history = !registry::checker::OperationName(*operation).empty();
     if (const auto* create = std::get_if<registry::CreateRegistry>(
@@ -356,6 +360,10 @@ void Workload::OnDone(uint32_t client, registry::CallId call,
   const Pending pending = std::move(found->second);
   caller.pending.erase(found);
   trail_->writes().OnResponse(scheduler_->now(), result);
+  if (std::holds_alternative<Operation>(pending.body)) {
+    trail_->writes().OnWaited(pending.asked, scheduler_->now());
+  }
+  if (pending.position) responses_.emplace(*pending.position, result);
   CheckTime(client, pending);
   NoteService(&caller, pending, result);
   // That its session is no more is the cluster's answer as well, though such a

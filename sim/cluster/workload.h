@@ -152,6 +152,10 @@ class Workload : public ApplyWitness {
   bool up(uint32_t client) const;
   // The positions of the scenario's operations that no client has issued.
   std::vector<size_t> Unissued() const;
+  // The results of the scenario's operations, by their positions.
+  const std::map<size_t, registry::CallResult>& responses() const {
+    return responses_;
+  }
 
   uint32_t clients() const { return options_.clients; }
   WorkloadEffects effects() const;
@@ -175,6 +179,7 @@ class Workload : public ApplyWitness {
     bool progress = false;
     raft::Index known;  // ApplyOrderChecker::acknowledged
     Instant asked;
+    std::optional<size_t> position;  // in the scenario's operations
   };
   struct Client;
 
@@ -187,7 +192,8 @@ class Workload : public ApplyWitness {
   void Begin(uint32_t client);
   void RunTurn(uint32_t client);
   void ScheduleNext();
-  void Issue(uint32_t client, registry::CallBody body, bool progress = false);
+  void Issue(uint32_t client, registry::CallBody body, bool progress = false,
+             std::optional<size_t> position = {});
   void Observe(uint32_t client, const registry::ClientEvent& event,
                const registry::ClientEffects& effects);
   void OnSent(uint32_t client, const registry::SendRequest& send);
@@ -231,6 +237,7 @@ class Workload : public ApplyWitness {
   const WorkloadOptions options_;
   const std::vector<TimedOperation>& operations_;
   std::vector<bool> issued_ = std::vector<bool>(operations_.size());
+  std::map<size_t, registry::CallResult> responses_;
   size_t next_operation_ = 0;
   // In half of the seeds all leases are of one length, as where one default
   // is deployed: after a change of the leader they end together.

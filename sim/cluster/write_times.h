@@ -31,6 +31,11 @@ class WriteTimes {
     }
   }
 
+  // A client has waited for a write from `from` until `to`, with any result.
+  void OnWaited(Instant from, Instant to) {
+    waits_.push_back({from.value(), to - from});
+  }
+
   // Sets the period that Longest covers by default. It begins with the first
   // write, so that the start of the cluster does not count as an outage, unless
   // a fault comes earlier. It ends when the clients stop writing.
@@ -58,7 +63,28 @@ class WriteTimes {
     return longest;
   }
 
+  // Returns Longest() if some client kept trying to write during that time.
+  // Otherwise the gap says nothing about the cluster, and the result is empty.
+  WriteGap LongestOutage() const {
+    const WriteGap gap = Longest();
+    const int64_t end_us = gap.from_us + gap.length_us;
+    std::vector<WriteGap> waits = waits_;
+    std::ranges::sort(waits, {}, &WriteGap::from_us);
+    int64_t tried_until_us = gap.from_us;
+    bool tried = false;
+    for (const auto& [from_us, length_us] : waits) {
+      if (from_us > std::min(end_us, tried_until_us + kPauseMaxUs)) break;
+      tried |= from_us + length_us > gap.from_us;
+      tried_until_us = std::max(tried_until_us, from_us + length_us);
+    }
+    return tried && tried_until_us + kPauseMaxUs >= end_us ? gap : WriteGap();
+  }
+
  private:
+  // Clients that pause for longer than this do not count as still trying.
+  static constexpr int64_t kPauseMaxUs = 250'000;
+
+  std::vector<WriteGap> waits_;
   std::vector<int64_t> times_us_;
   int64_t from_us_ = 0;
   int64_t until_us_ = 0;

@@ -33,6 +33,16 @@ TEST(WriteTimesTest, AnOutageCountsAlthoughItNeverEnds) {
   EXPECT_EQ(WritesAt({}, 15, 90).Longest(), (WriteGap{0, 90}));
 }
 
+TEST(WriteTimesTest, AnOutageNeedsAClientThatKeepsTrying) {
+  WriteTimes writes = WritesAt({1'000'000, 4'000'000}, 2'000'000, 4'000'000);
+  EXPECT_EQ(writes.LongestOutage(), WriteGap());
+  writes.OnWaited(Instant(3'100'000), Instant(4'000'000));
+  writes.OnWaited(Instant(1'100'000), Instant(2'000'000));
+  EXPECT_EQ(writes.LongestOutage(), WriteGap());
+  writes.OnWaited(Instant(2'100'000), Instant(3'000'000));
+  EXPECT_EQ(writes.LongestOutage(), (WriteGap{1'000'000, 3'000'000}));
+}
+
 TEST(WriteTimesTest, AWindowCutsAGap) {
   const WriteTimes writes = WritesAt({10, 20, 80, 90}, 15, 100);
   EXPECT_EQ(writes.Longest(30), (WriteGap{30, 50}));

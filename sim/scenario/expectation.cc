@@ -85,6 +85,12 @@ std::string WhyGapNotJudged(const Scenario& scenario,
 
 }  // namespace
 
+bool ExpectsResults(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.operations, [](const auto& operation) {
+    return operation.result.has_value();
+  });
+}
+
 bool IsExpectation(std::string_view text) {
   const std::string_view first = text.substr(0, text.find(' '));
   return first == "seen" || first == "never" || first.starts_with(kWriteGap);

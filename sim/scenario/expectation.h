@@ -26,6 +26,9 @@ struct Expectation {
   bool operator==(const Expectation&) const = default;
 };
 
+// Whether an `op` line of the scenario has a `result`.
+bool ExpectsResults(const Scenario& scenario);
+
 // Whether the text after `expect` is meant as an Expectation.
 bool IsExpectation(std::string_view text);
 // These two convert the text after `expect`.

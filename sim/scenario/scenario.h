@@ -116,6 +116,9 @@ struct TimedOperation {
   // has seen, or, if `max_age_us` is not 0, was complete so long ago.
   bool own = false;
   int64_t max_age_us = 0;
+  // What the client should get. The simulation ignores this field, and
+  // tools/simulator/outcomes.h judges it.
+  std::optional<registry::Error> result = {};
 
   bool operator==(const TimedOperation&) const = default;
 };

@@ -31,6 +31,9 @@ constexpr int64_t kImpliedMaxUs = 3'600'000'000;
 // The search for the line behind an error reads the file once for each try.
 constexpr int kBlameTriesMax = 20;
 
+constexpr char kCrashHasNoOutcome[] =
+    "a run that is expected to crash has no other outcome";
+
 struct Statement {
   size_t line = 0;
   std::vector<Word> words;
@@ -186,7 +189,9 @@ class ScenarioBuilder {
   ScenarioFile Take() {
     SortByTime(&scenario_);
     ScenarioFile& file = reading_.file;
-    if (!file.outcomes.empty() && !file.expect) file.expect.emplace();
+    if (!file.expect && (!file.outcomes.empty() || ExpectsResults(scenario_))) {
+      file.expect.emplace();
+    }
     return std::move(file);
   }
 
@@ -312,15 +317,22 @@ class ScenarioBuilder {
       if (!first.why.empty()) break;
       first = {WhyNotJudged(scenario_, reading_.file.outcomes[i]),
                outcome_lines_[i]};
-      // Such a crash would also end the process that judges.
-      if (const std::optional<Verdict>& end = reading_.file.expect;
-          reading_.file.outcomes[i].kind != Expectation::Kind::kSeen &&
-          end.has_value() && end->kind == "crash" &&
-          (end->checker == "worker" || FindRule(end->checker) == nullptr)) {
-        first.why = "a run that is expected to crash has no other outcome";
+      if (reading_.file.outcomes[i].kind != Expectation::Kind::kSeen &&
+          ExpectsCrash()) {
+        first.why = kCrashHasNoOutcome;
       }
     }
+    if (first.why.empty() && ExpectsResults(scenario_) && ExpectsCrash()) {
+      first = {kCrashHasNoOutcome};
+    }
     return first;
+  }
+
+  // Such a crash would also end the process that judges the outcomes.
+  bool ExpectsCrash() const {
+    const std::optional<Verdict>& end = reading_.file.expect;
+    return end.has_value() && end->kind == "crash" &&
+           (end->checker == "worker" || FindRule(end->checker) == nullptr);
   }
 
   bool IsTolerated(const TimedOperation&) const { return source_.generated; }

@@ -73,95 +73,6 @@ struct WordForm<registry::RegistryKind>
     : EnumForm<registry::RegistryKind, kRegistryKinds> {};
 
 template <>
-struct WordForm<raft::NodeId> {
-  static constexpr bool kShown = false;
-  static std::string Write(raft::NodeId id) { return ToString(id); }
-  static bool Read(std::string_view text, raft::NodeId* id) {
-    if (text == ToString(raft::kNobody)) return *id = raft::kNobody, true;
-    const size_t dot = std::min(text.find('.'), text.size());
-    *id = {.incarnation = 1};
-    return text.starts_with('n') &&
-           field_text_internal::ReadWord(text.substr(1, dot - 1), &id->slot) &&
-           id->valid() &&
-           (dot == text.size() || field_text_internal::ReadWord(
-                                      text.substr(dot + 1), &id->incarnation));
-  }
-  static std::string Wants() { return "a node (n1, n1.2) or nobody"; }
-};
-
-// "7:3": the client of session 7 has the answers to everything below 3.
-template <>
-struct WordForm<registry::Grant> {
-  static constexpr bool kShown = false;
-  static std::string Write(const registry::Grant& grant) {
-    return ToString(grant);
-  }
-  static bool Read(std::string_view text, registry::Grant* grant) {
-    const std::optional<registry::Grant> parsed = registry::ParseGrant(text);
-    if (parsed.has_value()) *grant = *parsed;
-    return parsed.has_value();
-  }
-  static std::string Wants() { return "a right, as read:* or write:unique:a"; }
-};
-
-template <>
-struct WordForm<registry::Acknowledgement> {
-  static constexpr bool kShown = false;
-  static std::string Write(const registry::Acknowledgement& one) {
-    return field_text_internal::WriteWord(one.session) + ":" +
-           field_text_internal::WriteWord(one.below);
-  }
-  static bool Read(std::string_view text, registry::Acknowledgement* one) {
-    const size_t colon = text.find(':');
-    return colon != std::string_view::npos &&
-           field_text_internal::ReadWord(text.substr(0, colon),
-                                         &one->session) &&
-           field_text_internal::ReadWord(text.substr(colon + 1), &one->below);
-  }
-  static std::string Wants() { return "a session and a sequence (7:3)"; }
-};
-
-// "n4:voter", "n4:learner", "n4:none"; "n4:promote", "n4:promote:n2": a learner
-// that will vote, in the place of n2. Where it is reached the world knows.
-template <>
-struct WordForm<raft::MemberChange> {
-  static constexpr bool kShown = false;
-  static std::string Write(const raft::MemberChange& change) {
-    std::string text = ToString(change.node) + ":";
-    text += change.promote ? "promote" : std::string(ToString(change.to));
-    if (change.replaces.valid()) text += ":" + ToString(change.replaces);
-    return text;
-  }
-  static bool Read(std::string_view text, raft::MemberChange* change) {
-    const size_t colon = text.find(':');
-    if (colon == std::string_view::npos) return false;
-    std::string_view to = text.substr(colon + 1);
-    *change = {};
-    if (const size_t more = to.find(':'); more != std::string_view::npos) {
-      if (!field_text_internal::ReadWord(to.substr(more + 1),
-                                         &change->replaces)) {
-        return false;
-      }
-      to = to.substr(0, more);
-    }
-    change->promote = to == "promote";
-    if (to == "learner" || change->promote) {
-      change->to = raft::Standing::kLearner;
-    } else if (to == "voter") {
-      change->to = raft::Standing::kVoter;
-    } else if (to != "none") {
-      return false;
-    }
-    return field_text_internal::ReadWord(text.substr(0, colon),
-                                         &change->node) &&
-           change->node.valid();
-  }
-  static std::string Wants() {
-    return "changes of members (n4:voter, n4:promote:n2, n2:none)";
-  }
-};
-
-template <>
 struct WordForm<Victim> {
   static constexpr bool kShown = true;
   static std::string Write(const Victim& victim) { return VictimText(victim); }
@@ -266,20 +177,23 @@ struct OperationHead {
   bool compare = false;
   bool own = false;
   int64_t max_age_us = 0;
-  RAREGISTRY_FIELDS(client, compare, own, max_age_us)
+  std::optional<registry::Error> result;
+  RAREGISTRY_FIELDS(client, compare, own, max_age_us, result)
 };
 
-std::string OperationText(const TimedOperation& operation) {
-  const auto& [at_us, client, body, compare, own, max_age_us] = operation;
+}  // namespace
+
+std::string ToText(const TimedOperation& operation) {
+  const auto& [at_us, client, body, compare, own, max_age_us, result] =
+      operation;
   std::string text = "client=" + std::to_string(client) + " " +
                      ReadableText(VariantWords(body));
   if (compare) text += " compare=yes";
   if (own) text += " own=yes";
   if (max_age_us != 0) text += " max_age=" + TimeText(max_age_us);
+  if (result.has_value()) text += " result=" + std::string(ToString(*result));
   return text;
 }
-
-}  // namespace
 
 std::string ToString(const Verdict& verdict) {
   return verdict.ok() ? "ok" : verdict.kind + " " + verdict.checker;
@@ -341,7 +255,7 @@ std::string ToText(const Scenario& scenario) {
     text += "then " + ToText(fault, config.nodes) + "\n";
   }
   for (const TimedOperation& one : operations) {
-    text += "op " + time(one.at_us) + " " + OperationText(one) + "\n";
+    text += "op " + time(one.at_us) + " " + ToText(one) + "\n";
   }
   return text + WorkloadsText(workloads, steps);
 }
@@ -463,6 +377,7 @@ absl::Status ReadOperation(Line* line, TimedOperation* operation) {
   operation->compare = head.compare;
   operation->own = head.own;
   operation->max_age_us = head.max_age_us;
+  operation->result = head.result;
   return reader.Finish();
 }
 
@@ -494,7 +409,8 @@ absl::Status ReadExpectation(Line* line, Reading* reading) {
       return absl::InvalidArgumentError(std::string("expected ") + kKinds);
     }
     if (FindRule(*checker) == nullptr) {
-      return absl::InvalidArgumentError(WhyNotDisabled(*checker));
+      return absl::InvalidArgumentError("there is no rule \"" + *checker +
+                                        "\"; see simulate --list_rules");
     }
   }
   file->expect = {*kind, *checker};

@@ -38,6 +38,8 @@ std::string ToText(const Scenario& scenario);
 std::string ToText(const ScenarioFile& file);
 // One line of it: "Crash victim=leader down=300ms".
 std::string ToText(const Fault& fault, uint32_t nodes);
+// What follows the time in an `op` line.
+std::string ToText(const TimedOperation& operation);
 // The names of all fields of a fault, with their choices: "way=both|out|in".
 std::vector<std::string> FieldsOf(const Fault& fault);
 

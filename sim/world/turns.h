@@ -45,7 +45,7 @@ class Turns {
     ++life_;
     turn_due_ = false;
     wake_due_ = false;
-    paused_until_ = Instant();
+    paused_from_ = paused_until_ = Instant();
     dead_ = false;
   }
   void Die() {
@@ -110,8 +110,13 @@ class Turns {
   }
 
   void Pause(Instant until) {
+    // Pauses that overlap or touch count as one pause.
+    if (paused_until_ < scheduler_->now()) paused_from_ = scheduler_->now();
     if (paused_until_ < until) paused_until_ = until;
   }
+  // The latest pause of this life. Both times are 0 if there was none.
+  Instant paused_from() const { return paused_from_; }
+  Instant paused_until() const { return paused_until_; }
   // Turns that a pause put off.
   uint64_t late() const { return late_; }
   bool paused() const { return scheduler_->now() < paused_until_; }
@@ -165,6 +170,7 @@ class Turns {
   bool wake_due_ = false;
   Instant wake_at_;
   Instant wake_wanted_;  // by its clock, before timers are late or held
+  Instant paused_from_;
   Instant paused_until_;
   int64_t slowness_percent_ = 100;
   int64_t lateness_percent_ = 100;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
+#include <functional>
 #include <limits>
 #include <set>
 
@@ -36,8 +37,11 @@ constexpr std::array<Word, 19> kWords = {{
      "the member installs a snapshot that it has received"},
     {"entry", Takes::kNumber, "the member applies this entry: entry=15"},
     {"key", Takes::kText, "the turn involves this name: key=services/db"},
-    {"session", Takes::kNumber, "this session sends a request: session=17"},
-    {"answer", Takes::kText, "a client gets this error: answer=unavailable"},
+    {"session", Takes::kNumber,
+     "this session sends a request (reads have no session): session=17"},
+    {"answer", Takes::kText,
+     "the member responds so to a call that matches key= and session=: "
+     "answer=ok"},
     {"disk", Takes::kTime, "a disk write took this long: disk>=100ms"},
     {"paused", Takes::kTime,
      "the member did not run for this long: paused>=500ms"},
@@ -49,7 +53,7 @@ constexpr std::array<Word, 19> kWords = {{
     {"undelivered", Takes::kNothing,
      "the member sends a message that is known to be lost"},
     {"gone", Takes::kNothing,
-     "a name is released; add key= to choose the name"},
+     "a name is released; key= chooses the name, and session= its holder"},
     {"differs", Takes::kNothing, "the turn differs from the recording"},
 }};
 
@@ -177,7 +181,7 @@ bool Condition::IsState() const {
 bool Condition::Contradicts(const Part& upper) const {
   if (upper.compare == Compare::kAtLeast) return false;
   if (upper.number < (upper.exclusive ? 1 : 0)) return true;
-  if (upper.word == "entry" || upper.word == "session") return false;
+  if (upper.word == "entry") return false;
   return std::ranges::any_of(parts_, [&upper](const Part& lower) {
     return lower.word == upper.word && lower.compare != Compare::kAtMost &&
            static_cast<double>(lower.number) + lower.exclusive >
@@ -193,8 +197,7 @@ std::string Condition::WhyNeverSimulated(uint32_t nodes) const {
       return "no_majority misses some outages, so it cannot prove that there "
              "was none; use `expect write_gap<=TIME`";
     }
-    if (part.word == "role" && part.value != "candidate" &&
-        std::ranges::count(parts_, "election", &Part::word) > 0) {
+    if (part.word == "role" && part.value != "candidate" && Has("election")) {
       return "in an `election`, a member is still a candidate; write "
              "role=leader term>=N instead";
     }
@@ -206,9 +209,12 @@ std::string Condition::WhyNeverSimulated(uint32_t nodes) const {
     if (part.word == "key" && part.value.find('/') == std::string::npos) {
       return "a key begins with its registry, as in key=unique/" + part.value;
     }
-    if ((part.word == "member" || part.word == "role") &&
-        !equalities.insert(part.word).second) {
-      return absl::StrCat("a turn has only one ", part.word,
+    const bool single = part.word == "member" || part.word == "role" ||
+                        part.word == "answer" ||
+                        (part.word == "key" &&
+                         (Has("answer") || Has("gone") || Has("session")));
+    if (single && !equalities.insert(part.word).second) {
+      return absl::StrCat("a condition has only one ", part.word,
                           "; write a line for each");
     }
   }
@@ -220,14 +226,38 @@ bool Condition::Holds(const Turn& turn, bool no_majority) const {
       parts_, [&](const Part& part) { return Holds(part, turn, no_majority); });
 }
 
+bool Condition::Has(std::string_view word) const {
+  return std::ranges::count(parts_, word, &Part::word) > 0;
+}
+
+bool Condition::Part::Admits(uint64_t actual) const {
+  if (number < 0) return compare == Compare::kAtLeast;
+  const auto wanted = static_cast<uint64_t>(number);
+  if (actual == wanted) return !exclusive;
+  return compare == (actual > wanted ? Compare::kAtLeast : Compare::kAtMost);
+}
+
+bool Condition::Matches(const Span& call) const {
+  return std::ranges::all_of(parts_, [&](const Part& part) {
+    if (part.word == "answer") return ToString(call.error) == part.value;
+    if (Has("gone")) return true;
+    if (part.word == "key")
+      return std::ranges::count(call.keys, part.value) > 0;
+    return part.word != "session" ||
+           (call.session.has_value() && part.Admits(call.session->value()));
+  });
+}
+
+bool Condition::Matches(const NameChange& name) const {
+  return name.gone() && std::ranges::all_of(parts_, [&](const Part& part) {
+           if (part.word == "key") return Full(name) == part.value;
+           return part.word != "session" ||
+                  part.Admits(name.change.registration.pid.session.value());
+         });
+}
+
 bool Condition::HoldsNumber(const Part& part, const Turn& turn) const {
-  const auto compare = [&part](uint64_t number) {
-    if (part.number < 0) return part.compare == Compare::kAtLeast;
-    const auto wanted = static_cast<uint64_t>(part.number);
-    if (number == wanted) return !part.exclusive;
-    return part.compare ==
-           (number > wanted ? Compare::kAtLeast : Compare::kAtMost);
-  };
+  const auto compare = std::bind_front(&Part::Admits, &part);
   if (part.word == "term") return compare(turn.after.term.value());
   if (part.word == "commit") return compare(turn.after.commit.value());
   if (part.word == "applied") return compare(turn.after.applied.value());
@@ -239,19 +269,15 @@ bool Condition::HoldsNumber(const Part& part, const Turn& turn) const {
            compare(static_cast<uint64_t>(turn.disk_took.value()));
   }
   if (part.word == "paused") {
-    return turn.paused > raft::Duration(0) &&
-           compare(static_cast<uint64_t>(turn.paused.value()));
+    return turn.paused.length > raft::Duration(0) &&
+           compare(static_cast<uint64_t>(turn.paused.length.value()));
   }
-  if (part.word == "entry") {
-    const uint64_t first = turn.before.applied.value() + 1;
-    const uint64_t last = turn.after.applied.value();
-    return first <= last &&
-           (compare(first) || compare(last) ||
-            compare(std::clamp<uint64_t>(part.number, first, last)));
-  }
-  return std::ranges::any_of(turn.sessions, [&](registry::SessionId session) {
-    return compare(session.value());
-  });
+  // The only other word with a number is `entry`.
+  const uint64_t first = turn.before.applied.value() + 1;
+  const uint64_t last = turn.after.applied.value();
+  return first <= last &&
+         (compare(first) || compare(last) ||
+          compare(std::clamp<uint64_t>(part.number, first, last)));
 }
 
 bool Condition::Holds(const Part& part, const Turn& turn,
@@ -276,15 +302,12 @@ bool Condition::Holds(const Part& part, const Turn& turn,
     return std::ranges::find(turn.keys, part.value) != turn.keys.end() ||
            std::ranges::find(turn.names, part.value, Full) != turn.names.end();
   }
-  if (part.word == "gone") {
-    return std::ranges::any_of(turn.names, [&](const NameChange& name) {
-      return name.gone() && (key().empty() || Full(name) == key());
-    });
-  }
-  if (part.word == "answer") {
-    return std::ranges::any_of(turn.calls, [&](const Span& call) {
-      return ToString(call.error) == part.value;
-    });
+  const auto matches = [this](const auto& one) { return Matches(one); };
+  if (part.word == "gone") return std::ranges::any_of(turn.names, matches);
+  if (part.word == "answer") return std::ranges::any_of(turn.calls, matches);
+  if (part.word == "session") {
+    return Has("gone") || Has("answer") ||
+           std::ranges::any_of(turn.new_calls, matches);
   }
   if (part.word == "sync_failed") return turn.disk_failed;
   if (part.word == "no_majority") return no_majority;
@@ -363,8 +386,12 @@ bool TurnFilter::Shows(const Turn& turn) const {
          std::ranges::any_of(
              turn.names,
              [&](const auto& name) { return has(names_, Full(name)); }) ||
-         std::ranges::any_of(turn.sessions, [&](registry::SessionId session) {
-           return has(sessions_, session);
+         std::ranges::any_of(turn.sessions,
+                             [&](registry::SessionId session) {
+                               return has(sessions_, session);
+                             }) ||
+         std::ranges::any_of(turn.calls, [&](const Span& call) {
+           return has(sessions_, call.session);
          });
 }
 

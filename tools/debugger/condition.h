@@ -16,6 +16,8 @@
 namespace raregistry::tools {
 
 // A condition such as "role=leader term>=2". A turn matches if all parts hold.
+// The words `key`, `session` and `answer` must match one call. With `gone`, the
+// first two must match one released name and its holder instead.
 class Condition {
  public:
   // InvalidArgument names the unknown word, and suggests a similar one.
@@ -40,8 +42,13 @@ class Condition {
     bool exclusive = false;  // as in term>2
     std::string value;
     int64_t number = 0;  // of `value`, or microseconds
+
+    bool Admits(uint64_t actual) const;
   };
   bool Holds(const Part& part, const Turn& turn, bool no_majority) const;
+  bool Has(std::string_view word) const;
+  bool Matches(const Span& call) const;
+  bool Matches(const NameChange& name) const;
   bool Contradicts(const Part& upper) const;
   bool HoldsNumber(const Part& part, const Turn& turn) const;
 

@@ -20,11 +20,16 @@ Turn Example() {
   turn.after.applied = raft::Index(27);
   turn.disk_took = raft::Millis(150);
   turn.sessions = {registry::SessionId(17)};
-  turn.calls.push_back({.error = registry::Error::kUnavailable});
+  turn.new_calls = {{.keys = {"services/web"}, .session = turn.sessions[0]}};
+  turn.calls = {{.error = registry::Error::kUnavailable,
+                 .keys = {"services/a"},
+                 .session = registry::SessionId(5)},
+                {.keys = {"services/b"}}};
   registry::RegistrationChange change{.key = "db"};
   change.gone = registry::Reason::kLeaseRanOut;
+  change.registration.pid.session = registry::SessionId(9);
   turn.names.push_back({"services", change});
-  turn.keys = {"services/web"};
+  turn.keys = {"services/web", "services/a", "services/b"};
   return turn;
 }
 
@@ -48,6 +53,25 @@ TEST(Condition, AllPartsMustHold) {
         "answer=not_found", "disk>=151ms", "paused>=1ms", "no_majority",
         "undelivered", "differs", "role=leader term=3"}) {
     EXPECT_FALSE(Holds(text)) << text;
+  }
+}
+
+TEST(Condition, TheWordsAboutACallMatchOneCall) {
+  for (const char* text :
+       {"key=services/b answer=ok", "key=services/a answer=unavailable",
+        "session=5 answer=unavailable", "session=17 key=services/web",
+        "gone session=9 key=services/db", "gone key=services/db answer=ok"}) {
+    EXPECT_TRUE(Holds(text)) << text;
+  }
+  for (const char* text :
+       {"key=services/a answer=ok", "key=services/web answer=ok",
+        "session=5 answer=ok", "session=17 answer=unavailable",
+        "session=17 key=services/b", "session=5", "gone session=17"}) {
+    EXPECT_FALSE(Holds(text)) << text;
+  }
+  for (const char* text : {"answer=ok answer=conflict", "session=1 session=2",
+                           "gone key=a/b key=a/c"}) {
+    EXPECT_NE(Condition::Parse(text)->WhyNeverSimulated(3), "") << text;
   }
 }
 

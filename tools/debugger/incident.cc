@@ -141,9 +141,10 @@ void OutageFinder::Add(const Stop& stop, bool collects) {
     const Absence absence = turn.absence.value_or(Absence{turn.at - since});
     outages_.push_back({node, "Kill", since, since, std::nullopt, true});
     if (!absence.guessed) outages_.back().end = since + absence.length;
-  } else if (collects && turn.paused >= kNodePauseMin) {
-    const raft::Time since(turn.at.micros() - turn.paused.value());
-    outages_.push_back({node, "Freeze", since, turn.at, turn.at, true});
+  } else if (collects && turn.paused.length >= kNodePauseMin) {
+    const raft::Time since(turn.at.micros() - turn.paused.length.value());
+    outages_.push_back({node, "Freeze", since, turn.at, turn.at, true,
+                        turn.paused.certainty != NodePause::Certainty::kExact});
   }
   if (collects && turn.outage.has_value()) {
     const auto [since, back] = *turn.outage;

@@ -101,6 +101,23 @@ std::map<raft::NodeId, Matches> MessageMatcher::Match() const {
   return matches;
 }
 
+// A message is compared with the fastest one on its link, so neither the
+// clocks' offset nor the distance counts.
+void MessageMatcher::AddWaits(std::map<raft::NodeId, Matches>* matches) const {
+  for (const auto& [ends, link] : links_) {
+    int64_t fastest_us = INT64_MAX;
+    ForEachArrived(link, [&](const Letter& sent, const Letter& received) {
+      fastest_us = std::min(fastest_us, (received.at - sent.at).value());
+    });
+    Matches& to = (*matches)[ends.second];
+    to.waited.resize(to.sent.size());
+    ForEachArrived(link, [&](const Letter& sent, const Letter& received) {
+      to.waited[received.number] =
+          raft::Duration((received.at - sent.at).value() - fastest_us);
+    });
+  }
+}
+
 std::map<std::pair<raft::NodeId, raft::NodeId>, raft::Duration>
 MessageMatcher::Shortest() const {
   std::map<std::pair<raft::NodeId, raft::NodeId>, raft::Duration> shortest;

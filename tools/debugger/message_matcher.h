@@ -30,6 +30,9 @@ class MessageMatcher {
   // Call this after the last step. Members without a step are omitted.
   std::map<raft::NodeId, Matches> Match() const;
 
+  // Fills in Matches::waited, for the result of Match().
+  void AddWaits(std::map<raft::NodeId, Matches>* matches) const;
+
   // How far each member's clock is ahead of the first member's, estimated from
   // their messages, and the error bound of that estimate.
   struct Clocks {

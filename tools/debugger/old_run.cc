@@ -205,7 +205,9 @@ void OldRun::Complete(Turn* turn) {
   after.vote = after.leader = {};
   after.replayed = false;
   turn->before = std::exchange(view_, after);
-  turn->paused = turn->at > deadline_ ? turn->at - deadline_ : raft::Duration();
+  turn->paused = {
+      turn->at > deadline_ ? turn->at - deadline_ : raft::Duration(),
+      NodePause::Certainty::kLowerBound};
   // The timers are unknown, but a voter with peers never sleeps for longer.
   const raft::Raft& raft = node_.raft();
   deadline_ = raft.peers().empty() || !raft.may_campaign()

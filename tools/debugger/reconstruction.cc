@@ -132,6 +132,18 @@ std::string Asked(const registry::ReadOperation& operation) {
       operation);
 }
 
+std::string GuessOf(const NodePause& pause) {
+  switch (pause.certainty) {
+    case NodePause::Certainty::kLowerBound:
+      return "it lasted at least this long";
+    case NodePause::Certainty::kAmbiguous:
+      return "the network may have held its messages instead";
+    case NodePause::Certainty::kExact:
+      break;
+  }
+  return "";
+}
+
 class Builder {
  public:
   explicit Builder(raft::Time begin) : begin_(begin) {}
@@ -353,13 +365,15 @@ void Builder::AddFaults(const Turn& turn) {
                   .guess = absence.guessed
                                ? "no recording shows when it came back"
                                : ""});
-  } else if (turn.paused >= kPause || turn.disk_took >= kStall) {
-    const bool paused = turn.paused >= kPause;
-    const int64_t length = (paused ? turn.paused : turn.disk_took).value();
+  } else if (turn.paused.length >= kPause || turn.disk_took >= kStall) {
+    const bool paused = turn.paused.length >= kPause;
+    const int64_t length =
+        (paused ? turn.paused.length : turn.disk_took).value();
     AddNodeFault({.at = at - length,
                   .length = length,
                   .kind = paused ? "Pause" : "DiskStall",
-                  .place = turn.place});
+                  .place = turn.place,
+                  .guess = paused ? GuessOf(turn.paused) : ""});
   }
   if (turn.outage.has_value()) {
     AddNodeFault({.at = std::max<int64_t>(Since(turn.outage->begin), 0),

@@ -288,6 +288,7 @@ void Recording::MatchMessages(MessageMatcher* matcher) {
   MergeWallClocks();
   matcher->UseTimes(clocks_, starts);
   matches_ = matcher->Match();
+  matcher->AddWaits(&matches_);
   deliveries_ = matcher->FindLastDeliveries();
 }
 

@@ -15,6 +15,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tools/debugger/clock_position.h"
+#include "tools/debugger/reconstruction.h"
 #include "tools/debugger/show.h"
 
 namespace raregistry::tools {
@@ -197,6 +198,20 @@ TEST(Recording, TheStoryHasEvictionsKillsAndActions) {
   EXPECT_THAT(story, Not(HasSubstr("private")));
   EXPECT_THAT(StoryOf(Failover("1.5", "n3")),
               testing::Contains(HasSubstr("s/k1 (result not recorded)")));
+}
+
+TEST(Recording, AShortFreezeBeginsWithTheFirstMessageThatWaited) {
+  const Recording recording = Failover("1.7-freeze");
+  EXPECT_THAT(StoryOf(recording),
+              testing::Contains(HasSubstr("did not run for 1.175s")).Times(2));
+  const std::string scenario = Reconstruct(recording, {}, "").scenario;
+  for (const char* victim : {"follower", "follower2"}) {
+    EXPECT_THAT(scenario,
+                testing::ContainsRegex(absl::StrCat(
+                    "Pause victim=", victim, " length_us=1175...  # a guess")));
+  }
+  EXPECT_THAT(Reconstruct(Failover("1.5"), {}, "").scenario,
+              Not(HasSubstr("Pause victim=")));
 }
 
 TEST(Recording, TheStoryHasRestarts) {

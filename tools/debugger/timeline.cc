@@ -52,6 +52,17 @@ std::string WhyGone(const NameChange& name, bool evicted = false) {
   }
 }
 
+std::string PauseWords(const NodePause& pause) {
+  const std::string length = Seconds(pause.length);
+  if (pause.certainty == NodePause::Certainty::kAmbiguous) {
+    return " did not run for " + length + ", or the network held its messages";
+  }
+  return absl::StrCat(
+      " runs again: it did not for ",
+      pause.certainty == NodePause::Certainty::kExact ? "" : "at least ",
+      length);
+}
+
 // The owner did not give the name back: its client was lost.
 bool IsLoss(Reason reason) {
   return reason == Reason::kLeaseRanOut || reason == Reason::kConnectionClosed;
@@ -131,6 +142,8 @@ void Timeline::Remember(const Turn& turn) {
   ended_.erase(member);
   for (const Item& item : turn.in) {
     if (item.kind != ItemKind::kMessage || !item.peer.valid()) continue;
+    // A former leader's campaign does not postpone anybody's election.
+    if (item.mark == Mark::kVote) continue;
     heard_[{member, item.peer}] = {turn.place, turn.at, item.text};
   }
   for (const registry::SessionId session : turn.sessions) {
@@ -272,11 +285,8 @@ void Timeline::AddMembers(const Turn& turn, Story* story) {
 
 void Timeline::AddDelays(const Turn& turn, Story* story) {
   const std::string name = ToString(turn.place.member);
-  if (turn.paused >= kLongPause) {
-    Note("pause",
-         absl::StrCat(name, " runs again: it did not for ",
-                      Seconds(turn.paused)),
-         story, turn.paused);
+  if (turn.paused.length >= kLongPause) {
+    Note("pause", name + PauseWords(turn.paused), story, turn.paused.length);
   }
   if (turn.disk_took >= kSlowDisk) {
     Note("disk",

@@ -14,6 +14,7 @@
 #include "raft/io/raft_io.h"
 #include "registry/node/node_io.h"
 #include "registry/protocol/command.h"
+#include "tools/debugger/node_pause.h"
 
 namespace raregistry::tools {
 
@@ -44,6 +45,7 @@ enum class Mark : uint8_t {
   kOrderToCampaign,  // from the leader
   kAskedToHandOver,  // the leader, by an operator or its host
   kHalts,
+  kVote,  // a request for a vote, or its response
 };
 
 // One input or output of a member in a turn.
@@ -99,7 +101,7 @@ struct Action {
   bool evicts = false;  // It ends the session of another client.
 };
 
-// The most names that are collected for one turn.
+// The most names that are collected for one turn, unless all are requested.
 inline constexpr size_t kNamesOfTurnMax = 1000;
 
 // A log write or client call that finishes in this turn.
@@ -107,6 +109,8 @@ struct Span {
   raft::Time begin;
   std::string text;
   registry::Error error = registry::Error::kOk;  // that a client was told
+  std::vector<std::string> keys = {};            // of a call, as REGISTRY/KEY
+  std::optional<registry::SessionId> session = {};  // A read has none.
   // Whether the outcome is unknown, or the call failed for lack of a majority
   // or a leader.
   bool unanswered() const {
@@ -157,14 +161,14 @@ struct Turn {
 
   std::vector<Span> writes;                // of the log
   std::vector<Span> calls;                 // of clients
+  std::vector<Span> new_calls;             // whose requests arrive
   std::vector<std::string> refused_saves;  // of actors, in words
   // Filled only if TurnBuilderOptions requests them.
   std::vector<registry::ClientReceived> requests;
   std::vector<SessionEnd> ends;
   std::vector<raft::ProbeId> probes;
-  // Unusually long delays: without a turn, and for one write.
-  raft::Duration paused;
-  raft::Duration disk_took;
+  NodePause paused;          // before this turn
+  raft::Duration disk_took;  // for one write
   bool disk_failed = false;
   std::string unknown;  // what is missing from its Raft log and state
   std::string differs;  // how it differs from the recording

@@ -28,6 +28,27 @@ registry::Error ErrorOf(const registry::ClientResponse& response) {
       response.body);
 }
 
+// The names that a command is about, as REGISTRY/KEY.
+std::vector<std::string> KeysOf(const registry::Operation& operation) {
+  if (const auto* act = std::get_if<registry::ActFor>(&operation)) {
+    return std::visit(
+        [](const auto& what) -> std::vector<std::string> {
+          if constexpr (requires { what.key; }) {
+            return {absl::StrCat(what.registry, "/", what.key)};
+          }
+          return {};
+        },
+        act->what);
+  }
+  std::vector<std::string> keys = {NameOf(operation)};
+  if (const auto* take = std::get_if<registry::TakeMessages>(&operation)) {
+    for (const registry::TakeMessages::Actor& actor : take->actors) {
+      keys.push_back(absl::StrCat(take->registry, "/", actor.key));
+    }
+  }
+  return keys;
+}
+
 std::string WordsOf(const raft::Persist& persist, raft::FoundingId founding) {
   std::string text;
   const auto add = [&text](const std::string& more) {
@@ -89,7 +110,9 @@ void TurnBuilder::OnStep(raft::Time at, const registry::Event& event,
   now_ = at;
   if (!turn_.has_value()) {
     turn_ = Turn{.place = {member_, counts_.steps}, .at = at, .before = view_};
-    if (at > deadline_) turn_->paused = at - deadline_;
+    pause_ = {.idle = at - std::exchange(previous_turn_, at).value_or(at),
+              .overdue = at > deadline_ ? at - deadline_ : raft::Duration()};
+    first_sent_.clear();
   }
   ++turn_->steps;
   OnEvent(event);
@@ -98,24 +121,32 @@ void TurnBuilder::OnStep(raft::Time at, const registry::Event& event,
   view_ = ViewOf(node);
 }
 
+void TurnBuilder::OnReceive(const raft::Receive& receive) {
+  Add(&turn_->in, ItemKind::kMessage,
+      options_.texts ? Words(receive.message, founding_) : "", receive.from,
+      IsRoutine(receive.message));
+  Item& item = turn_->in.back();
+  if (std::holds_alternative<raft::TimeoutNow>(receive.message)) {
+    item.mark = Mark::kOrderToCampaign;
+  } else if (std::holds_alternative<raft::VoteRequest>(receive.message) ||
+             std::holds_alternative<raft::VoteReply>(receive.message)) {
+    item.mark = Mark::kVote;
+  }
+  const size_t number = counts_.received++;
+  if (matches_ == nullptr || number >= matches_->sent.size()) return;
+  item.other = matches_->sent[number];
+  if (!item.other.valid() || number >= matches_->waited.size()) return;
+  pause_.waited = std::max(pause_.waited, matches_->waited[number]);
+  pause_.backlog |=
+      first_sent_.emplace(receive.from, item.other).first->second != item.other;
+}
+
 void TurnBuilder::OnEvent(const registry::Event& event) {
   std::vector<Item>* in = &turn_->in;
   std::visit(
       Overloaded{
           [](const raft::Tick&) {}, [](const raft::Flush&) {},
-          [&](const raft::Receive& receive) {
-            Add(in, ItemKind::kMessage,
-                options_.texts ? Words(receive.message, founding_) : "",
-                receive.from, IsRoutine(receive.message));
-            if (matches_ != nullptr &&
-                counts_.received < matches_->sent.size()) {
-              in->back().other = matches_->sent[counts_.received];
-            }
-            if (std::holds_alternative<raft::TimeoutNow>(receive.message)) {
-              in->back().mark = Mark::kOrderToCampaign;
-            }
-            ++counts_.received;
-          },
+          [&](const raft::Receive& receive) { OnReceive(receive); },
           [&](const raft::PeerClosed& closed) {
             Add(in, ItemKind::kConnection, "the connection closes",
                 closed.peer);
@@ -164,29 +195,27 @@ void TurnBuilder::OnRequest(const registry::ClientReceived& received) {
   }
   OpenRequest& open = asked_[{received.connection, request.id}];
   open = {.call = {.begin = now_, .text = std::move(text)}};
+  Span& call = open.call;
   if (const auto* keep =
           std::get_if<registry::KeepAliveRequest>(&request.body)) {
-    turn_->sessions.push_back(keep->session);
+    call.session = keep->session;
   } else if (const auto* read =
                  std::get_if<registry::ReadRequest>(&request.body)) {
-    turn_->keys.push_back(NameOf(read->operation));
+    call.keys = {NameOf(read->operation)};
   } else if (const auto* body =
                  std::get_if<registry::CommandRequest>(&request.body)) {
     const auto command = registry::DecodeCommand(body->command.view());
     if (!command.has_value()) return;
-    turn_->sessions.push_back(command->session);
-    turn_->keys.push_back(NameOf(command->operation));
-    if (const auto* take =
-            std::get_if<registry::TakeMessages>(&command->operation)) {
-      for (const registry::TakeMessages::Actor& actor : take->actors) {
-        turn_->keys.push_back(absl::StrCat(take->registry, "/", actor.key));
-      }
-    }
+    call.session = command->session;
+    call.keys = KeysOf(command->operation);
     if (const auto* save =
             std::get_if<registry::SaveRecord>(&command->operation)) {
       open.save = *save;
     }
   }
+  if (call.session.has_value()) turn_->sessions.push_back(*call.session);
+  turn_->keys.insert(turn_->keys.end(), call.keys.begin(), call.keys.end());
+  turn_->new_calls.push_back(call);
 }
 
 void TurnBuilder::OnReply(const registry::Reply& reply) {
@@ -196,9 +225,9 @@ void TurnBuilder::OnReply(const registry::Reply& reply) {
   Span call = asked.empty() ? Span{.begin = now_} : asked.mapped().call;
   std::string text = absl::StrCat(call.text, ": ", Words(reply.response));
   call.error = ErrorOf(reply.response);
+  turn_->keys.insert(turn_->keys.end(), call.keys.begin(), call.keys.end());
   if (!asked.empty() && asked.mapped().save.has_value()) {
     const registry::SaveRecord& save = *asked.mapped().save;
-    turn_->keys.push_back(absl::StrCat(save.registry, "/", save.key));
     const auto* decided =
         std::get_if<registry::CommandReply>(&reply.response.body);
     if (decided != nullptr && decided->error != registry::Error::kOk &&
@@ -322,7 +351,7 @@ void TurnBuilder::CollectNames(const registry::Node& node) {
   }
   for (const auto& [created, name] : name_of_) {
     registry::Changes asked{.registry = name, .after = *told_};
-    while (turn_->names.size() < kNamesOfTurnMax) {
+    while (turn_->names.size() < options_.names_max) {
       registry::ReadReply reply = history.Read(
           asked, created, kChangesBytes, [&](registry::SessionId session) {
             return node.state().FindIdentity(session);
@@ -349,6 +378,9 @@ std::optional<Turn> TurnBuilder::Take(const registry::Node& node,
   if (!turn_.has_value()) return std::nullopt;
   if (options_.names) CollectNames(node);
   turn_->after = view_;
+  turn_->paused = known_pause_.has_value() ? NodePause{*known_pause_}
+                                           : EstimatePause(pause_);
+  known_pause_.reset();
   turn_->founding = founding_;
   if (view_.role == raft::Role::kLeader) NoteMembers(node.raft().members());
   for (const raft::Member& member : node.raft().members().members) {

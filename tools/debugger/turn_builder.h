@@ -23,6 +23,7 @@ struct TurnBuilderOptions {
   bool texts = true;
   bool names = true;
   bool requests = false;
+  size_t names_max = kNamesOfTurnMax;
 };
 
 // A member's totals so far. The counts continue across restarts.
@@ -37,6 +38,8 @@ struct Counts {
 struct Matches {
   std::vector<Place> arrived;  // of what it sent; no place: not seen
   std::vector<Place> sent;     // of what it got; no place: unknown
+  // How late each received message was. It is empty if that is unknown.
+  std::vector<raft::Duration> waited;
 };
 
 class TurnBuilder {
@@ -67,6 +70,8 @@ class TurnBuilder {
   void SkipTo(uint64_t step) { counts_.steps = step - 1; }
   // Call IDs begin with Replica::founding_id, which the node does not know.
   void SetFounding(raft::FoundingId founding) { founding_ = founding; }
+  // Replaces the estimate of the pause before the turn that is under way.
+  void SetPaused(raft::Duration length) { known_pause_ = length; }
 
  private:
   struct OpenRequest {
@@ -76,6 +81,7 @@ class TurnBuilder {
 
   MemberView ViewOf(const registry::Node& node) const;
   void OnEvent(const registry::Event& event);
+  void OnReceive(const raft::Receive& receive);
   void OnEffect(const registry::Effect& effect);
   void OnRequest(const registry::ClientReceived& received);
   void OnReply(const registry::Reply& reply);
@@ -97,6 +103,10 @@ class TurnBuilder {
   ActionFinder actions_;
   raft::Time now_;
   raft::Time deadline_ = raft::Time::Never();  // when it should have a turn
+  std::optional<raft::Time> previous_turn_;
+  PauseEvidence pause_;  // of the turn
+  std::optional<raft::Duration> known_pause_;
+  std::map<raft::NodeId, Place> first_sent_;  // of each peer's messages in it
   // Writes that its disk has not finished, by token.
   std::map<raft::PersistToken, raft::Time> writes_;
   // Requests that await a response, by connection and number.

@@ -438,6 +438,7 @@ RunObserver::Note NoteInWords(const sim::Observers::Note& note,
     const sim::Strike& strike = note.strike;
     text = std::visit(FaultWords(scenario.config, strike.leader, lasts_us),
                       *note.fault);
+    if (!strike.place.empty()) text += " (" + strike.place + ")";
     if (!strike.problem.empty()) {
       text = absl::StrCat(strike.withheld ? "withheld: " : "redirected: ", text,
                           " (", strike.problem, ")");

@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "sim/scenario/time_text.h"
 #include "tools/debugger/condition.h"
 #include "tools/debugger/show.h"
 #include "tools/simulator/progress.h"
@@ -17,6 +18,14 @@ namespace {
 using ExpectationKind = sim::Expectation::Kind;
 
 std::string Moment(raft::Time at) { return Seconds(at - raft::Time()); }
+
+UnmetExpectation Unjudged(const sim::Expectation& expected, raft::Time at,
+                          const std::string& why) {
+  return {expected, at,
+          absl::StrCat("`", ToText(expected),
+                       "`: it cannot be judged, because ", why),
+          /*judged=*/false};
+}
 
 // Follows one condition through the turns of a run.
 class ConditionWatch {
@@ -60,13 +69,12 @@ class ConditionWatch {
     }
     if (first_.has_value()) return Unmet(first_->begin, HeldText());
     if (from_ >= end_ || expected_.until_us > end_.micros()) {
-      return Unmet(end_, "it cannot be judged, because the run ended at " +
-                             Moment(end_));
+      return Unjudged(expected_, end_, "the run ended at " + Moment(end_));
     }
     if (!key_.has_value()) return std::nullopt;
-    return Unmet(until_, absl::StrCat("it cannot be judged, because nothing in "
-                                      "the run involves ",
-                                      std::string(condition_.key())));
+    return Unjudged(
+        expected_, until_,
+        "nothing in the run involves " + std::string(condition_.key()));
   }
 
  private:
@@ -135,12 +143,11 @@ std::optional<UnmetExpectation> JudgeGap(const sim::Expectation& expected,
     if (until_us == wanted_us && until_us - from_us > expected.gap_us) {
       return std::nullopt;
     }
-    return UnmetExpectation{
+    return Unjudged(
         expected, raft::Time(until_us),
-        absl::StrCat("`", ToText(expected),
-                     "`: it cannot be judged, because the writes began at ",
+        absl::StrCat("the writes began at ",
                      Moment(raft::Time(writes.from_us())), " and ended at ",
-                     Moment(raft::Time(writes.until_us())))};
+                     Moment(raft::Time(writes.until_us()))));
   }
   const raft::Time from(gap.from_us);
   const raft::Duration length(gap.length_us);
@@ -157,15 +164,40 @@ bool IsSeen(const sim::Expectation& expectation) {
   return expectation.kind == ExpectationKind::kSeen;
 }
 
-SweepFailure FailureOf(uint64_t seed, const UnmetExpectation& unmet) {
-  return {seed, std::string(kExpectationKind),
-          unmet.expectation.is_gap()  ? "write_gap"
-          : IsSeen(unmet.expectation) ? "seen"
-                                      : "never",
-          unmet.text};
+void JudgeResults(const SimulatedRun& run,
+                  std::vector<UnmetExpectation>* unmet) {
+  const std::vector<sim::TimedOperation>& all = run.scenario().operations;
+  for (size_t position = 0; position < all.size(); ++position) {
+    const sim::TimedOperation& operation = all[position];
+    const std::optional<registry::Error> got = ResultOf(run, position);
+    if (!operation.result.has_value() || got == operation.result) continue;
+    const raft::Time at(operation.at_us);
+    unmet->push_back(
+        {position, std::min(at, run.end()),
+         absl::StrCat("`op ", sim::TimeText(operation.at_us), " ",
+                      ToText(operation), "`: ",
+                      got.has_value()
+                          ? "the client got " + std::string(ToString(*got))
+                          : "the client got no result, because it was not "
+                            "running or the run ended")});
+  }
 }
 
 }  // namespace
+
+std::optional<registry::Error> ResultOf(const SimulatedRun& run,
+                                        size_t position) {
+  const auto response = run.result().responses.find(position);
+  if (response == run.result().responses.end()) return std::nullopt;
+  return registry::ErrorOf(response->second);
+}
+
+std::string UnmetExpectation::kind() const {
+  const auto* expectation = std::get_if<sim::Expectation>(&line);
+  if (expectation == nullptr) return "result";
+  if (expectation->is_gap()) return "write_gap";
+  return IsSeen(*expectation) ? "seen" : "never";
+}
 
 absl::Status CheckCondition(const sim::Expectation& expectation,
                             const sim::WorldConfig& config) {
@@ -183,13 +215,14 @@ std::vector<UnmetExpectation> JudgeOutcomes(
   for (const sim::Expectation& one : expected) {
     if (!one.is_gap()) {
       watches.emplace_back(one, run.end());
-    } else if (auto failed = JudgeGap(one, run.writes())) {
+    } else if (auto failed = JudgeGap(one, run.result().writes)) {
       unmet.push_back(*std::move(failed));
     }
   }
+  JudgeResults(run, &unmet);
   if (!watches.empty()) {
     Walk(
-        run, {.texts = false},
+        run, {.texts = false, .names_max = SIZE_MAX},
         [&](const Stop& stop) {
           if (stop.turn.at > run.end()) return false;
           for (ConditionWatch& watch : watches) watch.OnTurn(stop);
@@ -216,9 +249,10 @@ std::string NotesOf(const std::vector<UnmetExpectation>& unmet) {
 }
 
 OutcomeVerdict JudgeSeeds(
-    std::vector<sim::Expectation> expected, const SweepOptions& sweep,
-    bool strict,
+    const sim::ScenarioFile& file, const SweepOptions& sweep, bool strict,
     const std::function<std::optional<sim::Scenario>(uint64_t)>& scenario_of) {
+  std::vector<sim::Expectation> expected = file.outcomes;
+  const bool has_results = sim::ExpectsResults(file.scenario);
   std::vector<std::string> wanted;
   for (const sim::Expectation& one : expected) {
     if (IsSeen(one)) wanted.push_back(ToText(one).substr(sizeof "seen"));
@@ -228,15 +262,16 @@ OutcomeVerdict JudgeSeeds(
   std::string seen_with;
   Progress progress;
   for (uint64_t seed = sweep.first_seed;
-       !expected.empty() && seed <= sweep.last_seed; ++seed) {
+       (has_results || !expected.empty()) && seed <= sweep.last_seed; ++seed) {
     std::optional<sim::Scenario> scenario = scenario_of(seed);
     if (!scenario.has_value()) continue;
     progress.Show(absl::StrCat("judging the expectations of seed ", seed));
     if (!strict) unseen.clear();
     const SimulatedRun run(*std::move(scenario));
     for (const UnmetExpectation& one : JudgeOutcomes(expected, run)) {
-      (IsSeen(one.expectation) ? unseen : verdict.failures)
-          .push_back(FailureOf(seed, one));
+      (one.kind() == "seen" ? unseen : verdict.failures)
+          .push_back(
+              {seed, std::string(kExpectationKind), one.kind(), one.text});
     }
     if (!unseen.empty() || !seen_with.empty()) continue;
     seen_with = strict && sweep.first_seed != sweep.last_seed

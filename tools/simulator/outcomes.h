@@ -1,14 +1,16 @@
 // Judges a run by the lines `expect seen`, `expect never` and
-// `expect write_gap` of its scenario.
+// `expect write_gap` of its scenario, and by the `result` of its `op` lines.
 #ifndef RAREGISTRY_TOOLS_SIMULATOR_OUTCOMES_H_
 #define RAREGISTRY_TOOLS_SIMULATOR_OUTCOMES_H_
 
 #include <functional>
+#include <optional>
 #include <string>
+#include <variant>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "sim/scenario/expectation.h"
+#include "sim/scenario/scenario_text.h"
 #include "tools/simulator/simulated_run.h"
 #include "tools/sweep/simulate_sweep.h"
 
@@ -20,15 +22,24 @@ absl::Status CheckCondition(const sim::Expectation& expectation,
                             const sim::WorldConfig& config);
 
 struct UnmetExpectation {
-  sim::Expectation expectation;
+  // The `expect` line, or the position of the operation.
+  std::variant<sim::Expectation, size_t> line;
   raft::Time at;  // where the page opens
   std::string text;
+  bool judged = true;  // False if the run cannot tell whether it is met.
+
+  // "seen", "never", "write_gap" or "result".
+  std::string kind() const;
 };
 
 // The conditions must have passed CheckCondition. The result is in the order of
 // time.
 std::vector<UnmetExpectation> JudgeOutcomes(
     const std::vector<sim::Expectation>& expected, const SimulatedRun& run);
+
+// What the client of the scenario's operation at `position` got, if anything.
+std::optional<registry::Error> ResultOf(const SimulatedRun& run,
+                                        size_t position);
 
 // The form that AnnotatedRun reads.
 std::string NotesOf(const std::vector<UnmetExpectation>& unmet);
@@ -42,8 +53,7 @@ struct OutcomeVerdict {
 // Unless `strict` is set, it is enough that one seed meets all `seen`
 // expectations.
 OutcomeVerdict JudgeSeeds(
-    std::vector<sim::Expectation> expected, const SweepOptions& sweep,
-    bool strict,
+    const sim::ScenarioFile& file, const SweepOptions& sweep, bool strict,
     const std::function<std::optional<sim::Scenario>(uint64_t)>& scenario_of);
 
 }  // namespace raregistry::tools

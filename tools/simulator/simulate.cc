@@ -95,10 +95,12 @@ int Usage(const absl::Status& status) {
   return kExitUsage;
 }
 
-// Of a run that has failed: the smallest scenario that fails like it.
-int ShrinkAndTell(const Options& options, const SweepResult& result) {
+// Prints and saves the smallest scenario that still violates the rule or, if
+// `expectation` is given, still fails that. Returns `code` if that succeeds.
+int ShrinkAndTell(const Options& options, const sim::Scenario& failing,
+                  const FailedExpectation* expectation, int code) {
   const absl::StatusOr<ShrinkReport> shrunk =
-      ShrinkFailure(ScenarioOf(options));
+      ShrinkFailure(failing, expectation);
   if (!shrunk.ok()) {
     std::fprintf(stderr, "simulate: %s\n",
                  std::string(shrunk.status().message()).c_str());
@@ -113,7 +115,26 @@ int ShrinkAndTell(const Options& options, const SweepResult& result) {
       options.json ? ToJson(report) + "\n" : ToText(report, out);
   std::fwrite(told.data(), 1, told.size(), stdout);
   if (!status.ok()) return Usage(status);
-  return report.fails_alone ? ExitCode(result.failures) : kExitNonDeterministic;
+  return report.fails_alone ? code : kExitNonDeterministic;
+}
+
+// Returns the exit code, or nullopt if the run has nothing to shrink.
+std::optional<int> Shrink(const Options& options, const SweepResult& result) {
+  sim::ScenarioFile file = options.scenario.value_or(sim::ScenarioFile());
+  file.scenario = ScenarioOf(options);
+  if (!result.failures.empty()) {
+    return ShrinkAndTell(options, file.scenario, nullptr,
+                         ExitCode(result.failures));
+  }
+  const absl::StatusOr<FailedExpectation> failed =
+      FailedExpectation::Choose(file);
+  if (failed.ok()) {
+    return ShrinkAndTell(options, failed->file().scenario, &*failed,
+                         kExitUnexpected);
+  }
+  std::fprintf(stderr, "nothing to shrink: %s\n",
+               std::string(failed.status().message()).c_str());
+  return std::nullopt;
 }
 
 absl::Status WriteDigests(const std::string& file, const SweepResult& result) {
@@ -294,7 +315,7 @@ OutcomeVerdict CheckOutcomes(const Options& options,
   if (!options.scenario.has_value()) return {};
   const sim::ScenarioFile& file = *options.scenario;
   OutcomeVerdict verdict = JudgeSeeds(
-      file.outcomes, options.sweep, options.strict,
+      file, options.sweep, options.strict,
       [&](uint64_t seed) -> std::optional<sim::Scenario> {
         const sim::Verdict ended = VerdictOf(FailuresOf(result, seed));
         if (!ended.ok() && ended != file.expect) return std::nullopt;
@@ -310,7 +331,7 @@ OutcomeVerdict CheckOutcomes(const Options& options,
 int ShowRun(const Options& options) {
   const SimulatedRun simulated(ScenarioOf(options));
   std::vector<UnmetExpectation> unmet;
-  if (options.scenario.has_value() && !simulated.broke_a_rule()) {
+  if (options.scenario.has_value() && simulated.result().violations.empty()) {
     unmet = JudgeOutcomes(options.scenario->outcomes, simulated);
   }
   AnnotatedRun run(&simulated);
@@ -375,11 +396,8 @@ int Run(Options options) {
   const absl::StatusOr<SweepRecord> record =
       RunSweep(options, faults ? &*faults : nullptr);
   if (!record.ok()) return Usage(record.status());
-  if (options.shrink && !record->result.failures.empty()) {
-    return ShrinkAndTell(options, record->result);
-  }
   if (options.shrink) {
-    std::fputs("nothing to shrink: the run violates no rule\n", stderr);
+    if (const auto code = Shrink(options, record->result)) return *code;
   }
   if (!options.history_out.empty() &&
       !WriteHistory(options.history_out, ScenarioOf(options))) {
@@ -486,70 +504,6 @@ absl::Status ChooseRules(Options* options) {
   return absl::OkStatus();
 }
 
-// These combinations have always been accepted, although a flag has no effect.
-void WarnOfIgnoredFlags(const Options& options) {
-  const std::string drawn = OptionsText(options.sweep.each);
-  if (options.scenario.has_value() && !drawn.empty()) {
-    std::fprintf(stderr, "simulate: a --scenario ignores %s; edit the file\n",
-                 drawn.c_str());
-  }
-  if ((options.show.wanted() || !options.html.empty()) &&
-      (options.shrink || !options.scenario_out.empty())) {
-    std::fputs(
-        "simulate: --shrink and --scenario_out are ignored when a run is "
-        "inspected; write the file first\n",
-        stderr);
-  }
-}
-
-// What is wrong with the command line, or empty.
-std::string Check(const absl::StatusOr<std::vector<std::string>>& words,
-                  const Options& options) {
-  if (!words.ok()) return std::string(words.status().message());
-  if (!words->empty() && !options.merge) {
-    return "unexpected argument \"" + words->front() +
-           "\"; a scenario is given as --scenario=FILE";
-  }
-  if (options.strict &&
-      (!options.scenario.has_value() || !options.json_out.empty() ||
-       (!options.one() && !options.show.breaks.empty()))) {
-    return "--strict needs a --scenario, and excludes --json_out and a search "
-           "with --break";
-  }
-  if (!options.json_out.empty() && options.scenario.has_value()) {
-    for (const sim::Expectation& outcome : options.scenario->outcomes) {
-      if (outcome.kind == sim::Expectation::Kind::kSeen) continue;
-      return "--json_out does not keep the result of `expect " +
-             ToText(outcome) + "`; use --json, with --shard if necessary";
-    }
-  }
-  const bool one = options.look.wanted() || options.show.wanted() ||
-                   !options.html.empty() || !options.history_out.empty() ||
-                   !options.raft_steps_out.empty() || options.shrink ||
-                   !options.scenario_out.empty();
-  // Of many runs, the first is found in which a condition holds.
-  if (one && !options.one() && options.show.breaks.empty()) {
-    return "inspecting, shrinking or writing a run needs one seed (--seed=N) "
-           "or a --scenario";
-  }
-  const sim::SeedOptions& each = options.sweep.each;
-  if (options.require_judgments &&
-      (one || each.crash_points.has_value() || each.disk_life.has_value())) {
-    return "--require_judgments excludes --crash_points, --disk_life and the "
-           "flags that inspect, shrink or write a run";
-  }
-  const bool drawn_names = options.world != sim::kClusterWorld;
-  if (drawn_names && options.scenario.has_value()) {
-    return "a --scenario has its own world; omit --world";
-  }
-  const bool read_names = options.scenario.has_value() &&
-                          !options.scenario->scenario.workloads.empty();
-  if ((drawn_names || read_names) && !options.history_out.empty()) {
-    return "--history_out needs --world=cluster";
-  }
-  return sim::WhyNotDrawn(options.world, each);
-}
-
 int Main(const std::vector<std::string>& args) {
   Options options;
   Flags flags;
@@ -568,7 +522,7 @@ int Main(const std::vector<std::string>& args) {
   if (options.nodes.has_value()) {
     options.sweep.each.nodes = static_cast<uint32_t>(*options.nodes);
   }
-  const std::string error = Check(words, options);
+  const std::string error = WhyInvalidFlags(words, options);
   if (!error.empty()) {
     return Usage(absl::InvalidArgumentError(error + "\nsee simulate --help"));
   }

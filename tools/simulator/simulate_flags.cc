@@ -53,7 +53,8 @@ Exit codes:
   14  the simulation crashed, or a node could not start
   15  a fault did not strike as --strict or --require_effects demands,
       or a rule slept (--require_judgments)
-  16  the scenario passed although it expects a failure, or another `expect` line was not met
+  16  the scenario passed although it expects a failure, or another `expect` line
+      or the `result` of an `op` line was not met
 )";
 
 template <typename Range>
@@ -164,7 +165,8 @@ void DeclareChecks(Flags* flags, SimulateOptions* options) {
       "sealed", &options->sweep.sealed,
       "fail a run that uses a real clock, file or thread (default: true)");
   flags->Repeated("disable_rule", &options->sweep.disabled_rules, "NAME,...",
-                  "do not check these rules, for an experiment");
+                  "do not check these rules, for an experiment; the name "
+                  "`liveness` stands for all rules of progress");
 }
 
 void DeclareResults(Flags* flags, SimulateOptions* options) {
@@ -173,7 +175,8 @@ void DeclareResults(Flags* flags, SimulateOptions* options) {
   flags->Switch("json", &options->json, "print the result as JSON");
   flags->Switch("shrink", &options->shrink,
                 "reduce a failing run to a small scenario that violates the "
-                "same rule; Ctrl-C keeps the best one so far");
+                "same rule, or fails the same expectation; Ctrl-C keeps the "
+                "best one so far");
   flags->Text("scenario_out", &options->scenario_out, "FILE",
               "write the scenario of one run, or the result of --shrink");
 }
@@ -261,6 +264,73 @@ void PrintSimulateHelp() {
       "\nConditions for --break, `expect seen` and `expect never` (join them "
       "with spaces to require all in\none turn of one node):\n%s%s",
       Condition::Help().c_str(), kHelpExitCodes);
+}
+
+void WarnOfIgnoredFlags(const SimulateOptions& options) {
+  const std::string drawn = OptionsText(options.sweep.each);
+  if (options.scenario.has_value() && !drawn.empty()) {
+    std::fprintf(stderr, "simulate: a --scenario ignores %s; edit the file\n",
+                 drawn.c_str());
+  }
+  if ((options.show.wanted() || !options.html.empty()) &&
+      (options.shrink || !options.scenario_out.empty())) {
+    std::fputs(
+        "simulate: --shrink and --scenario_out are ignored when a run is "
+        "inspected; write the file first\n",
+        stderr);
+  }
+}
+
+std::string WhyInvalidFlags(
+    const absl::StatusOr<std::vector<std::string>>& words,
+    const SimulateOptions& options) {
+  if (!words.ok()) return std::string(words.status().message());
+  if (!words->empty() && !options.merge) {
+    return "unexpected argument \"" + words->front() +
+           "\"; a scenario is given as --scenario=FILE";
+  }
+  if (options.strict &&
+      (!options.scenario.has_value() || !options.json_out.empty() ||
+       (!options.one() && !options.show.breaks.empty()))) {
+    return "--strict needs a --scenario, and excludes --json_out and a search "
+           "with --break";
+  }
+  if (!options.json_out.empty() && options.scenario.has_value()) {
+    if (sim::ExpectsResults(options.scenario->scenario)) {
+      return "--json_out does not judge the `result` of an `op` line; use "
+             "--json, with --shard if necessary";
+    }
+    for (const sim::Expectation& outcome : options.scenario->outcomes) {
+      if (outcome.kind == sim::Expectation::Kind::kSeen) continue;
+      return "--json_out does not keep the result of `expect " +
+             ToText(outcome) + "`; use --json, with --shard if necessary";
+    }
+  }
+  const bool one = options.look.wanted() || options.show.wanted() ||
+                   !options.html.empty() || !options.history_out.empty() ||
+                   !options.raft_steps_out.empty() || options.shrink ||
+                   !options.scenario_out.empty();
+  // Of many runs, the first is found in which a condition holds.
+  if (one && !options.one() && options.show.breaks.empty()) {
+    return "inspecting, shrinking or writing a run needs one seed (--seed=N) "
+           "or a --scenario";
+  }
+  const sim::SeedOptions& each = options.sweep.each;
+  if (options.require_judgments &&
+      (one || each.crash_points.has_value() || each.disk_life.has_value())) {
+    return "--require_judgments excludes --crash_points, --disk_life and the "
+           "flags that inspect, shrink or write a run";
+  }
+  const bool drawn_names = options.world != sim::kClusterWorld;
+  if (drawn_names && options.scenario.has_value()) {
+    return "a --scenario has its own world; omit --world";
+  }
+  const bool read_names = options.scenario.has_value() &&
+                          !options.scenario->scenario.workloads.empty();
+  if ((drawn_names || read_names) && !options.history_out.empty()) {
+    return "--history_out needs --world=cluster";
+  }
+  return sim::WhyNotDrawn(options.world, each);
 }
 
 }  // namespace raregistry::tools

@@ -58,6 +58,15 @@ struct SimulateOptions {
 void DeclareSimulateFlags(Flags* flags, SimulateOptions* options);
 void PrintSimulateHelp();
 
+// What is wrong with the command line, or an empty string. `words` is the
+// result of parsing the flags.
+std::string WhyInvalidFlags(
+    const absl::StatusOr<std::vector<std::string>>& words,
+    const SimulateOptions& options);
+// Warns of combinations that have always been accepted, although a flag has no
+// effect in them.
+void WarnOfIgnoredFlags(const SimulateOptions& options);
+
 }  // namespace raregistry::tools
 
 #endif  // RAREGISTRY_TOOLS_SIMULATOR_SIMULATE_FLAGS_H_

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
@@ -56,7 +57,17 @@ void PrintClientFaults(const SweepResult& result) {
               absl::StrJoin(parts, ", ").c_str());
 }
 
-void PrintChecked(const SweepResult& result) {
+void PrintLostNodes(const SweepResult& result) {
+  const uint64_t lost =
+      result.CountOf("copies_refused") + result.CountOf("copies_found_lost");
+  if (lost == 0) return;
+  std::printf(
+      "  Nodes:   %s refused to run on corrupt data; --story says why\n",
+      Grouped(lost).c_str());
+}
+
+void PrintChecked(const SweepRecord& record) {
+  const SweepResult& result = record.result;
   std::printf(
       "  Effects: %s, %s, %s\n"
       "  Checked: safety after every step, over %s and all responses\n",
@@ -77,6 +88,9 @@ void PrintChecked(const SweepResult& result) {
         excuse == std::string_view("stalled") ? " the programs could not settle"
                                               : " no healthy majority was left");
   }
+  if (absl::StrContains(record.options, "--disable_rule=liveness")) {
+    progress = "NOT progress";
+  }
   if (result.runs_unknown > 0) {
     absl::StrAppend(&progress, "; `search` gave up in ", result.runs_unknown,
                     " of the runs");
@@ -95,13 +109,12 @@ void PrintDisabledRules(const std::string& flags) {
 }  // namespace
 
 std::string OutcomeText(uint64_t elections, const sim::WriteGap& gap) {
-  return absl::StrCat(
-      Grouped(elections), elections == 1 ? " election; " : " elections; ",
-      gap.length_us == 0
-          ? "no client kept writing"
-          : absl::StrCat("longest time without a write: ",
-                         Seconds(raft::Duration(gap.length_us)), ", from ",
-                         Seconds(raft::Duration(gap.from_us))));
+  std::string text =
+      Grouped(elections) + (elections == 1 ? " election" : " elections");
+  if (gap.length_us == 0) return text;
+  return absl::StrCat(text, "; longest time without a write: ",
+                      Seconds(raft::Duration(gap.length_us)), ", from ",
+                      Seconds(raft::Duration(gap.from_us)));
 }
 
 void PrintSummary(const SweepRecord& record, const std::string& faults) {
@@ -124,13 +137,14 @@ void PrintSummary(const SweepRecord& record, const std::string& faults) {
       [](const SweepFailure& one) { return one.kind == kExpectationKind; });
   if (rules_hold) std::fputs(faults.c_str(), stdout);
   if (rules_hold) PrintClientFaults(result);
+  if (rules_hold) PrintLostNodes(result);
   const bool names_seed = result.runs > 1 && result.write_gap.length_us > 0;
   std::printf(
       "  Outcome: %s%s\n",
       OutcomeText(result.elections(), result.write_gap).c_str(),
       names_seed ? absl::StrCat(" (--seed=", result.write_gap_seed, ")").c_str()
                  : "");
-  if (rules_hold) PrintChecked(result);
+  if (rules_hold) PrintChecked(record);
   PrintDisabledRules(record.options);
 }
 
@@ -156,9 +170,17 @@ void PrintCoverage(const SweepResult& result) {
 std::string RefusedText(const SweepResult& result) {
   std::vector<std::string> parts;
   for (const auto& [name, value] : result.counts) {
-    if (!name.ends_with(".invalid") && !name.ends_with(".not_found")) continue;
+    const std::optional<registry::Error> error =
+        registry::ErrorFromString(name.substr(name.find('.') + 1));
+    if (name.find('.') == name.npos || !error.has_value() ||
+        *error == registry::Error::kOk) {
+      continue;
+    }
     parts.push_back(absl::StrCat(value, " ", name));
   }
+  std::ranges::stable_partition(parts, [](const std::string& part) {
+    return part.ends_with(".invalid") || part.ends_with(".not_found");
+  });
   if (parts.empty()) return "";
   if (parts.size() > 3) {
     parts.resize(3);
@@ -199,7 +221,8 @@ void FailurePrinter::Print(const SweepFailure& failure) {
   if (first && advise_ && failure.kind == kExpectationKind) {
     text += "\nread it:  " + reproduce.substr(reproduce.find(' ')) +
             " --story --html=run.html";
-  } else if (first && advise_) {
+  }
+  if (first && advise_ && failure.checker != "seen") {
     text += "\nshrink it:" + reproduce.substr(reproduce.find(' ')) +
             " --shrink --scenario_out=shrunk.scenario";
   }

@@ -17,10 +17,11 @@ void PrintCounters(const SweepResult& result);
 // Which workloads met which faults, and what never happened.
 void PrintCoverage(const SweepResult& result);
 
-// The number of elections, and the longest time without a write.
+// The number of elections, and the outage `gap` unless it is empty.
 std::string OutcomeText(uint64_t elections, const sim::WriteGap& gap);
 
-// A line about the requests whose errors suggest a typing mistake, or nothing.
+// A line about the requests that failed, or nothing. Errors that suggest a
+// typing mistake come first.
 std::string RefusedText(const SweepResult& result);
 
 // A line if `config leader` did not hold, or nothing.

@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <cstring>
 #include <fstream>
+#include <functional>
 
 #include "absl/strings/str_cat.h"
 #include "registry/text/json.h"
@@ -42,15 +43,23 @@ int64_t CpuMicros() {
   return sum;
 }
 
+// The counter with which a worker reports that the expectation has failed.
+constexpr char kExpectationFailed[] = "expectation_failed";
+
 // Runs a scenario in a process of its own, so that a CHECK that fails is an
-// outcome like others.
-SweepResult SweepAlone(const sim::Scenario& scenario, size_t* missed) {
+// outcome like others. `expectation` and `missed` may be null.
+SweepResult SweepAlone(const sim::Scenario& scenario,
+                       const FailedExpectation* expectation, size_t* missed) {
   // Not sealed: a process for each of hundreds of runs.
   SweepOptions options{.patience_seconds = kPatienceSeconds, .sealed = false};
-  options.simulate = [&scenario](const sim::SeedOptions&) {
+  options.simulate = [&](const sim::SeedOptions&) {
     // What a CHECK says is in the outcome.
     if (!std::freopen("/dev/null", "w", stderr)) return sim::SimulationResult();
-    return sim::Simulate(scenario);
+    if (expectation == nullptr) return sim::Simulate(scenario);
+    const SimulatedRun run(scenario);
+    sim::SimulationResult result = run.result();
+    result.counts.emplace_back(kExpectationFailed, expectation->FailsIn(run));
+    return result;
   };
   options.on_strike = [missed](uint64_t, const sim::Strike& strike) {
     if (missed != nullptr) *missed += !strike.problem.empty();
@@ -58,16 +67,23 @@ SweepResult SweepAlone(const sim::Scenario& scenario, size_t* missed) {
   return Sweep(options, nullptr);
 }
 
-sim::Outcome RunAlone(const sim::Scenario& scenario) {
+sim::Outcome RunAlone(const FailedExpectation* expectation,
+                      const sim::Scenario& scenario) {
+  if (expectation != nullptr && !expectation->AppliesTo(scenario)) return {};
   size_t missed = 0;
-  const SweepResult result = SweepAlone(scenario, &missed);
-  return {.verdict = VerdictOf(result),
+  const SweepResult result = SweepAlone(scenario, expectation, &missed);
+  sim::Verdict verdict = VerdictOf(result);
+  if (verdict.ok() && result.CountOf(kExpectationFailed) > 0) {
+    verdict = {std::string(kExpectationKind), expectation->kind()};
+  }
+  return {.verdict = verdict,
           .events = sim::CostOf(result.events, result.counts),
           .end_us = result.simulated_us,
           .missed = missed};
 }
 
-sim::Shrunk ShrinkWithProgress(const sim::Scenario& failing) {
+sim::Shrunk ShrinkWithProgress(const sim::Scenario& failing,
+                               const sim::RunScenario& run) {
   Progress progress;
   const auto show = [&progress](const sim::Shrunk& best) {
     progress.Show(absl::StrCat("shrinking: ", sim::FaultsOf(best.scenario),
@@ -76,7 +92,7 @@ sim::Shrunk ShrinkWithProgress(const sim::Scenario& failing) {
                                " runs; Ctrl-C keeps this"));
     return interrupted == 0;
   };
-  return sim::Shrink(failing, RunAlone, {.on_progress = show});
+  return sim::Shrink(failing, run, {.on_progress = show});
 }
 
 // The number of steps that a scenario enables, if it lists them.
@@ -144,32 +160,38 @@ int ExitCodeOf(const sim::Verdict& expected, const SweepResult& result) {
   return verdict.ok() ? kExitUnexpected : ExitCode(result.failures);
 }
 
-absl::StatusOr<ShrinkReport> ShrinkFailure(const sim::Scenario& failing) {
+absl::StatusOr<ShrinkReport> ShrinkFailure(
+    const sim::Scenario& failing, const FailedExpectation* expectation) {
   // The workers inherit the handler, so a Ctrl-C does not look like a crash.
   for (const int number : {SIGINT, SIGTERM}) {
     std::signal(number, [](int) { interrupted = 1; });
   }
-  const SweepResult first = SweepAlone(failing, nullptr);
-  if (first.failures.empty()) {
+  const sim::RunScenario run = std::bind_front(RunAlone, expectation);
+  if (run(failing).verdict.ok()) {
     return absl::FailedPreconditionError(
         "it does not fail when it is run alone: what failed depends on more "
         "than the scenario");
   }
   const int64_t before_us = CpuMicros();
-  const sim::Shrunk shrunk = ShrinkWithProgress(failing);
-  ShrinkReport report{.file = {shrunk.scenario, shrunk.verdict},
+  const sim::Shrunk shrunk = ShrinkWithProgress(failing, run);
+  sim::ScenarioFile file{{}, shrunk.verdict};
+  if (expectation != nullptr) file = expectation->file();
+  file.scenario = shrunk.scenario;
+  ShrinkReport report{.file = std::move(file),
+                      .verdict = shrunk.verdict,
                       .runs = shrunk.runs,
                       .gave_up = shrunk.gave_up};
   report.cpu_us = CpuMicros() - before_us;
   report.faults_before = sim::FaultsOf(failing);
   report.operations_before = failing.operations.size();
-  if (!failing.workloads.empty() && first.events > 0) {
-    report.steps_before = first.operations_min;
+  if (!failing.workloads.empty()) {
+    const SweepResult first = SweepAlone(failing, nullptr, nullptr);
+    if (first.events > 0) report.steps_before = first.operations_min;
   }
   const absl::StatusOr<sim::ScenarioFile> read =
       sim::ParseScenario(ToText(report.file));
   report.fails_alone =
-      read.ok() && RunAlone(read->scenario).verdict == report.file.expect;
+      read.ok() && run(read->scenario).verdict == report.verdict;
   return report;
 }
 
@@ -198,8 +220,8 @@ std::string ToText(const ShrinkReport& report, const std::string& out) {
 std::string ToJson(const ShrinkReport& report) {
   JsonWriter json;
   json.BeginObject();
-  json.Key("kind").Text(report.file.expect->kind);
-  json.Key("checker").Text(report.file.expect->checker);
+  json.Key("kind").Text(report.verdict.kind);
+  json.Key("checker").Text(report.verdict.checker);
   json.Key("faults_before").Unsigned(report.faults_before);
   json.Key("faults").Unsigned(sim::FaultsOf(report.file.scenario));
   json.Key("operations_before").Unsigned(report.operations_before);

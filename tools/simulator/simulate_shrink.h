@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "sim/scenario/scenario_text.h"
 #include "sim/shrink.h"
+#include "tools/simulator/failed_expectation.h"
 #include "tools/sweep/simulate_sweep.h"
 
 namespace raregistry::tools {
@@ -30,7 +31,8 @@ sim::Verdict VerdictOf(const SweepResult& result);
 int ExitCodeOf(const sim::Verdict& expected, const SweepResult& result);
 
 struct ShrinkReport {
-  sim::ScenarioFile file;  // expects the verdict
+  sim::ScenarioFile file;  // has the violation, or the unmet expectation
+  sim::Verdict verdict;
   uint64_t runs = 0;
   bool gave_up = false;
   size_t faults_before = 0;
@@ -43,7 +45,9 @@ struct ShrinkReport {
   bool fails_alone = false;
 };
 // FailedPrecondition if `failing` does not fail in a process of its own.
-absl::StatusOr<ShrinkReport> ShrinkFailure(const sim::Scenario& failing);
+// It must violate a rule, unless `expectation` is given.
+absl::StatusOr<ShrinkReport> ShrinkFailure(
+    const sim::Scenario& failing, const FailedExpectation* expectation);
 // For people, with the command that repeats it; `out`: where the scenario is
 // written to, or empty.
 std::string ToText(const ShrinkReport& report, const std::string& out);

@@ -1,5 +1,6 @@
 #include "tools/simulator/simulated_run.h"
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -8,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "sim/simulation.h"
+#include "sim/scenario/scenario_edit.h"
 #include "tools/debugger/message_matcher.h"
 #include "tools/debugger/turn.h"
 #include "tools/simulator/fault_words.h"
@@ -70,78 +71,111 @@ SimulatedRun::SimulatedRun(sim::Scenario scenario)
     if (std::holds_alternative<raft::Flush>(step.event)) turn = {};
   };
   observers.nodes.on_end = [&](uint32_t node) { turns.erase(node); };
-  const sim::SimulationResult result = sim::Simulate(scenario_, observers);
+  result_ = sim::Simulate(scenario_, observers);
   matches_ = matcher.Match();
-  for (const sim::Strike& one : result.strikes) strikes_[one.fault] = one;
-  steps_ = result.steps;
-  end_us_ = result.simulated_us;
-  writes_ = result.writes;
-  for (const auto& [name, value] : result.counts) {
-    if (name == "terms_begun") elections_ = value;
-  }
-  broke_a_rule_ = !result.violations.empty();
+  for (const sim::Strike& one : result_.strikes) strikes_[one.fault] = one;
 }
 
-void SimulatedRun::Play(const TurnBuilderOptions& options,
-                        const RunObserver& observer) const {
-  struct Told {
-    std::unique_ptr<TurnBuilder> builder;
-    const registry::Node* node = nullptr;
-    raft::Duration ahead;  // its clock
-  };
-  std::map<uint32_t, Told> builders;
-  std::map<raft::NodeId, Counts> counts;
-  bool wanted = true;
-  raft::Time now;
-  sim::Observers observers;
-  observers.nodes.on_step = [&](const NodeStep& step) {
-    if (!wanted) return;
+// Follows one repetition of the run, and reports its turns and notes.
+class SimulatedRun::Playback {
+ public:
+  Playback(const SimulatedRun& run, const TurnBuilderOptions& options,
+           const RunObserver& observer)
+      : run_(run), options_(options), observer_(observer) {}
+
+  void OnStep(const NodeStep& step) {
+    if (!wanted_) return;
     const raft::NodeId member = MemberOf(step);
-    Told& told = builders[step.node];
-    std::unique_ptr<TurnBuilder>& builder = told.builder;
+    Process& process = processes_[step.node];
+    std::unique_ptr<TurnBuilder>& builder = process.builder;
     if (builder == nullptr) {
-      const auto matches = matches_.find(member);
+      const auto matches = run_.matches_.find(member);
       builder = std::make_unique<TurnBuilder>(
-          member, options, counts[member],
-          matches == matches_.end() ? nullptr : &matches->second);
+          member, options_, counts_[member],
+          matches == run_.matches_.end() ? nullptr : &matches->second);
+      failures_.erase(step.node);
     }
     const raft::Time at(step.at.value());
-    if (std::exchange(now, at) <= end() && at > end() && observer.on_note) {
-      observer.on_note({end(), "end", "the run ends, and all clients leave"});
+    if (std::exchange(now_, at) <= run_.end() && at > run_.end()) {
+      Report({run_.end(), "end", "the run ends, and all clients leave"});
     }
-    told.node = &step.state;
-    told.ahead = step.clock - at;
+    process.node = &step.state;
+    process.ahead = step.clock - at;
     builder->SetFounding(step.founding);
     builder->SkipTo(step.number);
     builder->OnStep(at, step.event, step.effects, step.state);
-    counts[member] = builder->counts();
+    const sim::Instant thawed = step.turns.paused_until();
+    if (std::exchange(process.thawed, thawed) != thawed) {
+      builder->SetPaused(raft::Duration(thawed - step.turns.paused_from()));
+    }
+    counts_[member] = builder->counts();
     if (!std::holds_alternative<raft::Flush>(step.event)) return;
-    const std::optional<Turn> turn = builder->Take(step.state, step.clock - at);
-    wanted = !turn.has_value() || observer.on_turn(*turn, step.state);
-  };
-  observers.nodes.on_end = [&](uint32_t node) {
-    const auto ended = builders.find(node);
-    if (ended == builders.end()) return;
-    if (wanted && observer.on_end) {
-      observer.on_end(ended->second.builder->member(), Ending::kDied, now);
-    }
-    builders.erase(ended);
-  };
-  // The run ends in the middle of the turns in which a rule is broken.
-  const auto end_turns = [&] {
-    for (const auto& [number, told] : builders) {
-      const std::optional<Turn> turn =
-          told.builder->Take(*told.node, told.ahead);
-      if (turn.has_value()) observer.on_turn(*turn, *told.node);
-    }
-  };
-  observers.notes = [&](sim::Observers::Note note) {
-    if (!wanted || !observer.on_note) return;
-    if (note.kind == "violation") end_turns();
+    const std::optional<Turn> turn = builder->Take(step.state, process.ahead);
+    wanted_ = !turn.has_value() || observer_.on_turn(*turn, step.state);
+  }
+
+  void OnEnd(uint32_t node) {
+    const auto ended = processes_.extract(node);
+    if (ended.empty() || !wanted_ || !observer_.on_end) return;
+    observer_.on_end(ended.mapped().builder->member(), Ending::kDied, now_);
+  }
+
+  // A node on a failing disk tries to start many times a second.
+  void OnFailure(sim::Instant at, uint32_t node, const std::string& text) {
+    if (std::exchange(failures_[node], text) == text) return;
+    Report({raft::Time(at.value()), "halt", text});
+  }
+
+  void OnNote(sim::Observers::Note note) {
+    if (!wanted_ || !observer_.on_note) return;
+    if (note.kind == "heal" && sim::FaultsOf(run_.scenario_) == 0) return;
+    if (note.kind == "violation") EndTurns();
     // Whether an armed fault strikes is known only later.
-    if (note.fault != nullptr) note.strike = strikes_.at(note.strike.fault);
-    observer.on_note(NoteInWords(note, scenario_));
+    if (note.fault != nullptr) {
+      note.strike = run_.strikes_.at(note.strike.fault);
+    }
+    Report(NoteInWords(note, run_.scenario_));
+  }
+
+ private:
+  struct Process {
+    std::unique_ptr<TurnBuilder> builder;
+    const registry::Node* node = nullptr;
+    raft::Duration ahead;  // its clock
+    sim::Instant thawed;   // the end of the latest freeze that a turn has shown
   };
+
+  void Report(const RunObserver::Note& note) const {
+    if (wanted_ && observer_.on_note) observer_.on_note(note);
+  }
+
+  // The run ends in the middle of the turns in which a rule is broken.
+  void EndTurns() const {
+    for (const auto& [number, process] : processes_) {
+      const std::optional<Turn> turn =
+          process.builder->Take(*process.node, process.ahead);
+      if (turn.has_value()) observer_.on_turn(*turn, *process.node);
+    }
+  }
+
+  const SimulatedRun& run_;
+  const TurnBuilderOptions& options_;
+  const RunObserver& observer_;
+  std::map<uint32_t, Process> processes_;
+  std::map<uint32_t, std::string> failures_;  // the latest, since a node ran
+  std::map<raft::NodeId, Counts> counts_;
+  bool wanted_ = true;
+  raft::Time now_;
+};
+
+void SimulatedRun::Play(const TurnBuilderOptions& options,
+                        const RunObserver& observer) const {
+  Playback playback(*this, options, observer);
+  sim::Observers observers;
+  observers.nodes.on_step = std::bind_front(&Playback::OnStep, &playback);
+  observers.nodes.on_end = std::bind_front(&Playback::OnEnd, &playback);
+  observers.nodes.on_failure = std::bind_front(&Playback::OnFailure, &playback);
+  observers.notes = std::bind_front(&Playback::OnNote, &playback);
   SimulateWithCalls(scenario_, std::move(observers), observer);
 }
 
@@ -157,10 +191,15 @@ std::string SimulatedRun::Headline() const {
     absl::StrAppend(&releases, i == 0 ? " of releases " : "/",
                     ToString(named[std::min(i, named.size() - 1)]));
   }
+  uint64_t elections = 0;
+  for (const auto& [name, value] : result_.counts) {
+    if (name == "terms_begun") elections = value;
+  }
   return absl::StrCat(
-      "seed ", scenario_.seed, ": ", scenario_.config.nodes, " members",
-      releases, ", ", Seconds(raft::Duration(end_us_)), ", ", Grouped(steps_),
-      " steps; ", OutcomeText(elections_, writes_.Longest()),
+      "seed ", scenario_.seed, ": ", scenario_.config.nodes,
+      scenario_.config.nodes == 1 ? " member" : " members", releases, ", ",
+      Seconds(end() - begin()), ", ", Grouped(result_.steps), " steps; ",
+      OutcomeText(elections, result_.writes.LongestOutage()),
       scenario_.disabled_rules.empty() ? "" : "; disabled rules: ",
       absl::StrJoin(scenario_.disabled_rules, ", "));
 }

@@ -10,8 +10,8 @@
 
 #include "raft/base/types.h"
 #include "sim/cluster/strike.h"
-#include "sim/cluster/write_times.h"
 #include "sim/scenario/scenario.h"
+#include "sim/simulation.h"
 #include "tools/debugger/run.h"
 #include "tools/debugger/turn_builder.h"
 
@@ -26,22 +26,20 @@ class SimulatedRun : public Run {
             const RunObserver& observer) const override;
   raft::Time begin() const override { return raft::Time(); }
   // The time at which all clients leave, or a violation ends the run.
-  raft::Time end() const { return raft::Time(end_us_); }
-  const sim::WriteTimes& writes() const { return writes_; }
-  bool broke_a_rule() const { return broke_a_rule_; }
+  raft::Time end() const { return raft::Time(result_.simulated_us); }
+  const sim::Scenario& scenario() const { return scenario_; }
+  const sim::SimulationResult& result() const { return result_; }
   size_t voters() const override;
   std::string Headline() const override;
   std::string Fine() const override { return "no rule was broken"; }
 
  private:
+  class Playback;
+
   sim::Scenario scenario_;
   std::map<raft::NodeId, Matches> matches_;
   std::map<size_t, sim::Strike> strikes_;
-  uint64_t steps_ = 0;
-  int64_t end_us_ = 0;
-  sim::WriteTimes writes_;
-  uint64_t elections_ = 0;
-  bool broke_a_rule_ = false;
+  sim::SimulationResult result_;
 };
 
 }  // namespace raregistry::tools

@@ -87,7 +87,7 @@ std::string Report(const sim::SimulationResult& result) {
     out << "C " << name << ' ' << value << '\n';
   }
   const bool hurt = result.leaders_lost() > 0 || result.unsynced_bytes_lost > 0;
-  const sim::WriteGap gap = result.writes.Longest();
+  const sim::WriteGap gap = result.writes.LongestOutage();
   out << "R " << result.digest << ' ' << result.events << ' '
       << result.simulated_us << ' ' << hurt << ' '
       << result.linearizability_unknown << ' ' << result.operations << ' '
@@ -97,9 +97,9 @@ std::string Report(const sim::SimulationResult& result) {
 
 std::string Report(const std::vector<sim::Strike>& strikes) {
   std::ostringstream out;
-  for (const auto& [fault, leader, problem, withheld] : strikes) {
+  for (const auto& [fault, leader, problem, withheld, place] : strikes) {
     out << "K " << fault << ' ' << (leader ? int64_t{*leader} : -1) << ' '
-        << withheld << ' ' << problem << '\n';
+        << withheld << ' ' << problem << '\t' << place << '\n';
   }
   return out.str();
 }
@@ -109,7 +109,9 @@ sim::Strike ReadStrike(std::istringstream* in) {
   int64_t leader = 0;
   *in >> strike.fault >> leader >> strike.withheld;
   if (leader >= 0) strike.leader = static_cast<uint32_t>(leader);
-  std::getline(*in >> std::ws, strike.problem);
+  in->ignore();  // the space
+  std::getline(*in, strike.problem, '\t');
+  std::getline(*in, strike.place);
   return strike;
 }
 

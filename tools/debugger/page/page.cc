@@ -249,8 +249,8 @@ void Page::Add(const Stop& stop) {
     calls_.push_back({turn_number, at - Since(call.begin),
                       texts_.Number(call.text), call.unanswered() ? 1 : 0});
   }
-  if (turn.paused >= kLongPause) {
-    down_.push_back({member, at - turn.paused.value(), at, 1});
+  if (turn.paused.length >= kLongPause) {
+    down_.push_back({member, at - turn.paused.length.value(), at, 1});
   }
   if (const auto ended = ended_.extract(turn.place.member); !ended.empty()) {
     const int64_t since = ended.mapped();
