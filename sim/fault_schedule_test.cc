@@ -1,92 +1,126 @@
-// Property tests of whole worlds: any schedule of faults, under any workload
-// and configuration, is survived, one property for each subsystem that faults
-// befall. A failure prints a scenario, shrunk by RapidCheck; written to a file,
-// `simulate --scenario=FILE --shrink` goes on from there.
+// Property tests of whole worlds: the cluster and each workload survive any
+// schedule of faults. A failure prints a shrunk scenario, which `simulate` can
+// run.
 //
-// Seeds are fixed. To roam:
+// Seeds are fixed. To try others:
 //   T=//sim:fault_schedule_test
 //   ./bazelw test $T --test_env=RC_PARAMS="seed=7 max_success=2000"
-#include <cstdio>
+#include <set>
 #include <string>
+#include <vector>
 
+#include "gmock/gmock.h"
 #include "gtest/gtest.h"
-#include "raft/base/check.h"
-#include "sim/scenario/scenario_gen.h"
-#include "sim/scenario/scenario_text.h"
-#include "sim/shrink.h"
-#include "sim/simulation.h"
-// After gtest.h, which it needs.
-#include "rapidcheck/gtest.h"
+#include "sim/property.h"
+#include "sim/scenario/scenario_edit.h"
+#include "sim/scenario/workloads.h"
 
 namespace raregistry::sim {
 namespace {
 
-// The scenario that runs: after a CHECK there is no shrinking here.
-const Scenario* running = nullptr;
-
-void PrintRunning(const char*) {
-  std::fprintf(stderr, "in the scenario\n%s", ToText(*running).c_str());
+Outcome Survives(const Scenario& scenario) {
+  return OutcomeOf(Simulate(scenario));
 }
 
-SimulationResult RunHere(const Scenario& scenario) {
-  running = &scenario;
-  raft::SetCheckFailureHook(PrintRunning);
-  SimulationResult result = Simulate(scenario);
-  raft::SetCheckFailureHook(nullptr);
-  return result;
+class FaultScheduleTest : public testing::TestWithParam<Profile> {};
+
+TEST_P(FaultScheduleTest, AnyIsSurvived) {
+  std::set<std::string_view> missing;
+  for (const Fault& kind : GeneratedFaultKinds(GetParam())) {
+    missing.insert(NameOf(kind));
+  }
+  int cases = 0;
+  const auto survives = [&](const Scenario& scenario) {
+    const SimulationResult result = Simulate(scenario);
+    ++cases;
+    for (const Strike& strike : result.strikes) {
+      if (!strike.withheld) {
+        missing.erase(NameOf(scenario.plan.at(strike.fault)));
+      }
+    }
+    return OutcomeOf(result);
+  };
+  ASSERT_TRUE(HoldsForAll([] { return *AnyScenario(GetParam()); }, survives));
+  if (cases >= rc::detail::TestParams().maxSuccess) {
+    EXPECT_THAT(missing, testing::IsEmpty()) << "These faults never struck.";
+  }
 }
 
-std::string First(const SimulationResult& result) {
-  if (result.violations.empty()) return "";
-  return result.violations[0].checker + ": " + result.violations[0].text;
+INSTANTIATE_TEST_SUITE_P(All, FaultScheduleTest,
+                         testing::Values(Profile::kAll, Profile::kNet,
+                                         Profile::kDisk, Profile::kClock,
+                                         Profile::kProcess, Profile::kHealthy),
+                         [](const auto& info) {
+                           return std::string(ToString(info.param));
+                         });
+
+std::vector<std::string> WorkloadsAndTheMix() {
+  std::vector<std::string> names = {"mixed"};
+  for (const auto& [name, kind] : WorkloadKinds()) {
+    if (!kind.alone) names.push_back(name);
+  }
+  return names;
 }
 
-void Survives(Profile profile) {
-  const Scenario scenario = *AnyScenario(profile).as("scenario");
-  RC_ASSERT(First(RunHere(scenario)) == "");
+class WorkloadScheduleTest : public testing::TestWithParam<std::string> {};
+
+TEST_P(WorkloadScheduleTest, AnyIsSurvived) {
+  const std::string only = GetParam() == "mixed" ? "" : GetParam();
+  // A run costs several times as much as one without workloads.
+  EXPECT_TRUE(HoldsForAll([&] { return *AnyScenarioWith(only); }, Survives,
+                          /*cost=*/5));
 }
 
-RC_GTEST_PROP(FaultScheduleTest, AnyIsSurvived, ()) { Survives(Profile::kAll); }
-RC_GTEST_PROP(FaultScheduleTest, OfTheNetworkIsSurvived, ()) {
-  Survives(Profile::kNet);
-}
-RC_GTEST_PROP(FaultScheduleTest, OfDisksIsSurvived, ()) {
-  Survives(Profile::kDisk);
-}
-RC_GTEST_PROP(FaultScheduleTest, OfClocksIsSurvived, ()) {
-  Survives(Profile::kClock);
-}
-RC_GTEST_PROP(FaultScheduleTest, OfProcessesIsSurvived, ()) {
-  Survives(Profile::kProcess);
-}
-RC_GTEST_PROP(FaultScheduleTest, OfNothingIsSurvived, ()) {
-  Survives(Profile::kHealthy);
+INSTANTIATE_TEST_SUITE_P(All, WorkloadScheduleTest,
+                         testing::ValuesIn(WorkloadsAndTheMix()),
+                         [](const auto& info) { return info.param; });
+
+// Returns the scenario that the message of a failed property ends with.
+Scenario PrintedScenario(const testing::AssertionResult& result) {
+  const std::string message = result.message();
+  return ParseScenario(message.substr(message.find("# Found")))
+      .value()
+      .scenario;
 }
 
-// Draws are keyed by what they are for, so taking a fault out leaves the rest
-// of the run as it was, and a failure survives most steps of shrinking: those
-// of RapidCheck and then our own. One loss of power finds a disk out.
-TEST(ShrinkingTest, LyingDisksTakeOneLossOfPower) {
-  Scenario smallest;
-  size_t first_size = 0;
-  const auto result = rc::detail::checkTestable([&] {
-    Scenario scenario = *AnyScenario(Profile::kAll);
-    scenario.config.lying_disks = true;
-    RC_PRE(scenario.plan.faults.size() >= 1u);
-    if (First(RunHere(scenario)) == "") return;
-    if (first_size == 0) first_size = scenario.plan.faults.size();
-    smallest = scenario;
-    RC_FAIL("an acknowledged write was lost");
-  });
-  rc::detail::FailureResult failure;
-  ASSERT_TRUE(result.match(failure)) << "lying disks were not noticed";
-  EXPECT_LE(smallest.plan.faults.size(), 2u)
-      << "from " << first_size << " faults:\n"
-      << ToText(smallest);
-  const Shrunk shrunk = Shrink(smallest, [](const Scenario& scenario) {
-    return OutcomeOf(RunHere(scenario));
-  });
-  EXPECT_LE(shrunk.scenario.plan.faults.size(), 1u) << ToText(shrunk.scenario);
+TEST(ShrinkingTest, LyingDisksNeedOneFault) {
+  const testing::AssertionResult result = HoldsForAll(
+      [] {
+        Scenario scenario = *AnyScenario(Profile::kAll);
+        scenario.config.lying_disks = true;
+        return scenario;
+      },
+      Survives);
+  ASSERT_FALSE(result) << "lying disks were not noticed";
+  const Scenario shrunk = PrintedScenario(result);
+  EXPECT_LE(FaultsOf(shrunk), 1U) << result.message();
+  EXPECT_FALSE(Survives(shrunk).verdict.ok());
+}
+
+// A deposed leader believes for a while that it still leads.
+Outcome HasOneLeaderAtATime(const Scenario& scenario) {
+  std::set<uint32_t> leaders;
+  bool holds = true;
+  Observers observers;
+  observers.nodes.on_end = [&](uint32_t node) { leaders.erase(node); };
+  observers.nodes.on_step = [&](const NodeObserver::Step& step) {
+    leaders.erase(step.node);
+    if (step.state.raft().role() != raft::Role::kLeader) return;
+    holds &= leaders.empty();
+    leaders.insert(step.node);
+  };
+  const SimulationResult result = Simulate(scenario, observers);
+  return OutcomeOf(result, holds);
+}
+
+TEST(ShrinkingTest, ATestsOwnPredicateIsShrunk) {
+  const testing::AssertionResult result = HoldsForAll(
+      [] { return *AnyScenario(Profile::kNet); }, HasOneLeaderAtATime);
+  ASSERT_FALSE(result);
+  const Scenario shrunk = PrintedScenario(result);
+  EXPECT_LE(FaultsOf(shrunk) + shrunk.operations.size(), 2U)
+      << result.message();
+  EXPECT_EQ(HasOneLeaderAtATime(shrunk).verdict.kind, "property");
 }
 
 }  // namespace

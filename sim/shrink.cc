@@ -109,7 +109,7 @@ uint64_t CostOf(uint64_t events, const std::vector<Count>& counts) {
   return events;
 }
 
-Outcome OutcomeOf(const SimulationResult& result) {
+Outcome OutcomeOf(const SimulationResult& result, bool holds) {
   Outcome outcome{.events = CostOf(result.events, result.counts),
                   .end_us = result.simulated_us};
   for (const Strike& strike : result.strikes) {
@@ -118,6 +118,10 @@ Outcome OutcomeOf(const SimulationResult& result) {
   if (!result.violations.empty()) {
     const Violation& first = result.violations.front();
     outcome.verdict = {std::string(ToString(first.kind)), first.checker};
+    outcome.text = first.text;
+  } else if (!holds) {
+    outcome.verdict = {"property", "predicate"};
+    outcome.text = "the test's own predicate is false";
   }
   return outcome;
 }

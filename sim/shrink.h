@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <string>
 #include <vector>
 
 #include "sim/scenario/scenario.h"
@@ -30,8 +31,11 @@ struct Outcome {
   uint64_t events = 0;  // what it has cost (CostOf); 0 if nobody could tell
   int64_t end_us = 0;   // when it ended, simulated; 0 if nobody could tell
   size_t missed = 0;    // faults that were withheld or redirected
+  std::string text = {};  // describes the failure, if that is known
 };
-Outcome OutcomeOf(const SimulationResult& result);
+// `holds` is the caller's own predicate on the run. A violated rule takes
+// precedence over it.
+Outcome OutcomeOf(const SimulationResult& result, bool holds = true);
 // In events: those of the run, and for the bytes sent, since a bug that sends
 // the whole log again and again makes few events long.
 uint64_t CostOf(uint64_t events, const std::vector<Count>& counts);

@@ -15,6 +15,7 @@
 #include "sim/scenario/mixed.h"
 #include "sim/scenario/scenario_text.h"
 #include "sim/scenario/workloads.h"
+#include "sim/scenario/worlds.h"
 
 namespace raregistry::sim {
 namespace {
@@ -24,21 +25,27 @@ constexpr int64_t kLengthUs = 4'000'000;
 constexpr int64_t kFaultUsMax = 800'000;
 // What lingers ends after the last call that must be answered in spite of it.
 constexpr int64_t kLingerMarginUs = 300'000;
-// The smallest world: faults of links name processes that are in every one.
-constexpr uint32_t kNodesMin = 3;
-constexpr uint32_t kClientsMin = 2;
 
 // The raw material: numbers below a million, which shrink towards 0.
 constexpr uint32_t kRaw = 1'000'000;
 using Raw = std::vector<uint32_t>;
 rc::Gen<Raw> AnyRaw(size_t count) {
-  return rc::gen::container<Raw>(count, rc::gen::inRange<uint32_t>(0, kRaw));
+  return rc::gen::container<Raw>(count, AnyBetween<uint32_t>(0, kRaw - 1));
+}
+
+// A list grows with RapidCheck's size, up to `most` items. The numbers in each
+// item have their whole range at every size.
+rc::Gen<std::vector<Raw>> AnyRawList(int most, size_t numbers) {
+  return rc::gen::scale(static_cast<double>(most) / rc::kNominalSize,
+                        rc::gen::container<std::vector<Raw>>(AnyRaw(numbers)));
 }
 
 // Makes values of raw numbers, taken in turn.
 class Maker {
  public:
-  explicit Maker(const Raw& raw) : raw_(raw) {}
+  // Faults name the nodes and clients of `config`.
+  explicit Maker(const Raw& raw, const WorldConfig& config = {})
+      : raw_(raw), nodes_(config.nodes), clients_(config.clients) {}
 
   // In [low, high]; low for 0.
   int64_t Between(int64_t low, int64_t high) {
@@ -62,7 +69,7 @@ class Maker {
   }
 
  private:
-  uint64_t Next() { return next_ < raw_.size() ? raw_[next_++] : 0; }
+  uint64_t Next() { return raw_.at(next_++); }
 
   template <typename T>
   void Field(std::string_view name, T* field) {
@@ -73,8 +80,13 @@ class Maker {
     } else if constexpr (std::is_enum_v<T>) {
       *field = static_cast<T>(Between(0, LastOf<T>()));
     } else if constexpr (std::is_same_v<T, Victim>) {
-      field->node =
-          OneOf<uint32_t>({Victim::kLeader, Victim::kFollower, 0, 1, 2});
+      // The leader gets a third of the faults, whatever the cluster's size.
+      const auto first =
+          OneOf<uint32_t>({Victim::kLeader, Victim::kFollower, 0});
+      const uint32_t count = first == Victim::kLeader ? 1
+                             : first == 0             ? nodes_
+                                                      : nodes_ - 1;
+      field->node = first + static_cast<uint32_t>(Between(0, count - 1));
     } else if constexpr (std::is_same_v<T, std::optional<Victim>>) {
       if (Flag()) Field(name, &field->emplace());
     } else if constexpr (std::is_same_v<T, std::vector<Victim>>) {
@@ -97,22 +109,31 @@ class Maker {
     if (name == "bytes_per_second") {
       return Flag() ? Between(2'000, 200'000) : 0;
     }
-    if (name == "side") return Between(0, (1 << kNodesMin) - 1);
-    if (name == "members") return Between(1, (1 << kNodesMin) - 1);
-    if (name == "cuts") return Between(1, 1 << 19);  // positions 0 to 2
-    if (name == "client") return Between(0, kClientsMin - 1);
+    if (name == "side") return Between(0, (1 << nodes_) - 1);
+    if (name == "members") return Between(1, (1 << nodes_) - 1);
+    if (name == "cuts") return Cuts();
+    if (name == "client") return Between(0, clients_ - 1);
     if (name == "corrupt") return Between(0, 3'000);
     for (const std::string_view chance :
          {"tail", "split", "drop", "duplicate", "reorder"}) {
       if (name == chance) return Between(0, 100'000);
     }
     for (const std::string_view process : {"from", "to", "first", "second"}) {
-      if (name == process) return Between(0, kNodesMin + kClientsMin - 1);
+      if (name == process) return Between(0, nodes_ + clients_ - 1);
     }
     if (name == "crashes_in_boot") return Between(0, 3);
     if (name == "room") return Between(0, 24 << 10);
     if (name == "salt") return Between(0, kRaw);
     return Between(0, 30);  // steps until something happens
+  }
+
+  // Any directed graph, in the form of Topology::cuts.
+  int64_t Cuts() {
+    int64_t cuts = 0;
+    for (uint32_t from = 0; from < nodes_; ++from) {
+      cuts |= (Between(0, (1 << nodes_) - 1) & ~(1 << from)) << (8 * from);
+    }
+    return cuts;
   }
 
   // The last value of an enum that has a name.
@@ -124,6 +145,8 @@ class Maker {
   }
 
   const Raw& raw_;
+  const uint32_t nodes_;
+  const uint32_t clients_;
   size_t next_ = 0;
 };
 
@@ -172,26 +195,27 @@ void AppendFaults(const std::vector<std::string_view>& names,
   }
 }
 
-rc::Gen<std::vector<TimedFault>> AnyFaults(Profile profile) {
-  if (profile == Profile::kHealthy) {
-    return rc::gen::just(std::vector<TimedFault>());
+rc::Gen<std::vector<Raw>> AnyRawFaults() {
+  constexpr int kFaultsMax = 50;
+  constexpr size_t kNumbers = 20;
+  return AnyRawList(kFaultsMax, kNumbers);
+}
+
+// Returns faults for the nodes and clients of `scenario`, before its heal.
+std::vector<TimedFault> MakeFaults(Profile profile,
+                                   const std::vector<Raw>& raws,
+                                   const Scenario& scenario) {
+  const std::vector<Fault> kinds = GeneratedFaultKinds(profile);
+  std::vector<TimedFault> faults;
+  if (kinds.empty()) return faults;
+  for (const Raw& raw : raws) {
+    Maker maker(raw, scenario.config);
+    TimedFault& timed = faults.emplace_back();
+    timed.at_us = maker.Between(1, scenario.plan.heal_at_us - 1);
+    timed.fault = maker.OneOf(kinds);
+    std::visit([&maker](auto& one) { maker.Fields(&one); }, timed.fault);
   }
-  std::vector<Fault> types;
-  const std::vector<std::string_view> names = NamesOf(profile);
-  AppendFaults(names, &types);
-  CHECK(names.empty() || names.size() == types.size());  // no such fault
-  constexpr size_t kFieldsMax = 20;
-  return rc::gen::scale(
-      0.5, rc::gen::container<std::vector<TimedFault>>(
-               rc::gen::map(AnyRaw(kFieldsMax), [types](const Raw& raw) {
-                 Maker maker(raw);
-                 TimedFault timed;
-                 timed.at_us = maker.Between(1, kHealUs - 1);
-                 timed.fault = maker.OneOf(types);
-                 std::visit([&maker](auto& one) { maker.Fields(&one); },
-                            timed.fault);
-                 return timed;
-               })));
+  return faults;
 }
 
 // What stays wrong after the heal, mostly nothing.
@@ -224,8 +248,8 @@ WorldConfig MakeConfig(const Raw& raw) {
   Maker maker(raw);
   WorldConfig config;
   config.length_us = kLengthUs;
-  config.nodes = maker.Flag() ? 5 : kNodesMin;
-  config.clients = static_cast<uint32_t>(maker.Between(kClientsMin, 6));
+  config.nodes = maker.Flag() ? 5 : 3;
+  config.clients = static_cast<uint32_t>(maker.Between(2, 6));
   config.election_us = 1000 * maker.OneOf<int64_t>({300, 150, 200, 400});
   config.heartbeat_us = config.election_us / 6;
   config.segment_bytes = maker.OneOf<uint64_t>({16, 2, 4, 64}) << 10;
@@ -284,38 +308,46 @@ registry::CallBody MakeBody(Maker* maker) {
   }
 }
 
-rc::Gen<std::vector<TimedOperation>> AnyOperations() {
-  constexpr size_t kNumbers = 9;
-  return rc::gen::container<std::vector<TimedOperation>>(
-      rc::gen::map(AnyRaw(kNumbers), [](const Raw& raw) {
-        Maker maker(raw);
-        TimedOperation operation;
-        operation.at_us = maker.Between(0, kLengthUs * 85 / 100);
-        operation.client = static_cast<uint32_t>(maker.Between(0, 5));
-        operation.compare = maker.Flag();
-        operation.body = MakeBody(&maker);
-        return operation;
-      }));
+TimedOperation MakeOperation(const Raw& raw, uint32_t clients) {
+  Maker maker(raw);
+  TimedOperation operation;
+  operation.at_us = maker.Between(0, kLengthUs * 85 / 100);
+  operation.client = static_cast<uint32_t>(maker.Between(0, clients - 1));
+  operation.compare = maker.Flag();
+  operation.body = MakeBody(&maker);
+  return operation;
 }
 
 }  // namespace
 
+std::vector<Fault> GeneratedFaultKinds(Profile profile) {
+  std::vector<Fault> kinds;
+  if (profile == Profile::kHealthy) return kinds;
+  const std::vector<std::string_view> names = NamesOf(profile);
+  AppendFaults(names, &kinds);
+  CHECK(names.empty() || names.size() == kinds.size());  // no such fault
+  return kinds;
+}
+
 rc::Gen<Scenario> AnyScenario(Profile profile) {
-  constexpr size_t kConfigNumbers = 13;
+  constexpr size_t kConfigNumbers = 12;
+  constexpr int kOperationsMax = 100;
+  constexpr size_t kOperationNumbers = 9;
   return rc::gen::map(
-      rc::gen::tuple(rc::gen::inRange<uint64_t>(0, 1'000),
-                     AnyRaw(kConfigNumbers), AnyFaults(profile),
-                     AnyOperations(), AnyRaw(2)),
+      rc::gen::tuple(AnyBetween<uint64_t>(0, 999), AnyRaw(kConfigNumbers),
+                     AnyRawFaults(),
+                     AnyRawList(kOperationsMax, kOperationNumbers), AnyRaw(2)),
       [profile](const auto& parts) {
         const auto& [seed, config, faults, operations, lingering] = parts;
         Scenario scenario{.seed = seed, .config = MakeConfig(config)};
-        scenario.plan = {faults, kHealUs, {}};
+        scenario.plan.heal_at_us = kHealUs;
+        scenario.plan.faults = MakeFaults(profile, faults, scenario);
         scenario.plan.lingering = MakeLingering(
             profile, lingering,
             scenario.LeaderDueUs() - kHealUs + kProgressUs + kLingerMarginUs);
-        scenario.operations = operations;
-        for (TimedOperation& operation : scenario.operations) {
-          operation.client %= scenario.config.clients;
+        for (const Raw& raw : operations) {
+          scenario.operations.push_back(
+              MakeOperation(raw, scenario.config.clients));
         }
         SortByTime(&scenario);
         CHECK(Validate(scenario).ok());
@@ -325,9 +357,8 @@ rc::Gen<Scenario> AnyScenario(Profile profile) {
 
 rc::Gen<Scenario> AnyScenarioWith(const std::string& workload) {
   return rc::gen::map(
-      rc::gen::pair(rc::gen::noShrink(rc::gen::resize(
-                        100, rc::gen::inRange<uint64_t>(0, kRaw))),
-                    AnyFaults(Profile::kAll)),
+      rc::gen::pair(rc::gen::noShrink(AnyBetween<uint64_t>(0, kRaw - 1)),
+                    AnyRawFaults()),
       [workload](const auto& parts) {
         // The rules of a degraded run hold only for its own faults.
         SeedOptions options{.seed = parts.first,
@@ -343,11 +374,16 @@ rc::Gen<Scenario> AnyScenarioWith(const std::string& workload) {
                  !std::holds_alternative<ChangeRelease>(timed.fault) &&
                  !std::holds_alternative<LoseCluster>(timed.fault);
         });
-        for (const TimedFault& timed : parts.second) {
+        for (const TimedFault& timed :
+             MakeFaults(Profile::kAll, parts.second, scenario)) {
           faults.push_back(timed);
           if (!IsAllowed(scenario)) faults.pop_back();
         }
         SortByTime(&scenario);
+        // AddFault keeps duplicated frames from outliving a lost cluster.
+        for (const TimedFault& timed : std::exchange(faults, {})) {
+          AddFault(timed.at_us, timed.fault, &scenario);
+        }
         CHECK(Validate(scenario).ok());
         return scenario;
       });

@@ -5,6 +5,8 @@
 #define RAREGISTRY_SIM_SCENARIO_SCENARIO_GEN_H_
 
 #include <ostream>
+#include <string>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "sim/scenario/scenario.h"
@@ -12,6 +14,16 @@
 #include "rapidcheck.h"
 
 namespace raregistry::sim {
+
+// Any number from `low` to `high`, inclusive. rc::gen::inRange alone offers
+// only the start of its range until RapidCheck's size has grown.
+template <typename T>
+rc::Gen<T> AnyBetween(T low, T high) {
+  return rc::gen::resize(rc::kNominalSize, rc::gen::inRange<T>(low, high + 1));
+}
+
+// One fault of each kind that AnyScenario generates for this profile.
+std::vector<Fault> GeneratedFaultKinds(Profile profile);
 
 // Four simulated seconds, healed after two. Every type of fault is in kAll by
 // itself; the narrower profiles name theirs.
