@@ -43,7 +43,7 @@ const Rule* FindRule(std::string_view name) {
 }
 
 std::string WhyNotDisabled(const std::string& name) {
-  if (FindRule(name) == nullptr) {
+  if (FindRule(name) == nullptr && name != "liveness") {
     return "there is no rule \"" + name + "\"; see simulate --list_rules";
   }
   for (const char* needed : {"event_storm", "worker", "digest", "seal"}) {

@@ -91,11 +91,16 @@ class CommandsTest(unittest.TestCase):
         self.kept.write_text("# planted bug: gone\n" + WITHOUT_FAULTS)
         self.assertIn('no planted bug "gone"', self.run_tool(1, "evidence", BUG))
 
-    def test_the_guides_unsafe_change_loses_an_entry(self) -> None:
-        # If the draws change, find another seed with the sweep of docs/fault-suites.md.
-        flags = ["--seed=95", "--disable_rule=raft_invariants,recording"]
-        result = simulator.simulate("commit_any_term", flags)
-        self.assertIn("leader_completeness", result.stdout + result.stderr)
+    def test_the_guides_command_tells_safe_quorums_from_unsafe_ones(self) -> None:
+        guide = pathlib.Path("docs/fault-suites.md").read_text()
+        [flags] = re.findall(r"(--nodes=5) \\\n +(--disable_rule=\S+)", guide)
+        # If the draws change, take seeds from the guide's sweep. In one of them, only
+        # three nodes must be able to run after the heal.
+        seeds = ["--seeds=16..17", *flags]
+        safe = simulator.simulate("two_replicas_commit,four_votes_elect", seeds)
+        self.assertEqual(safe.returncode, 0, safe.stderr)
+        unsafe = simulator.simulate("two_replicas_commit", seeds)
+        self.assertIn("leader_completeness", unsafe.stdout + unsafe.stderr)
 
     def test_only_a_failure_that_the_bug_causes_counts(self) -> None:
         bug = simulator.load_bugs()["pre_votes_kept"]

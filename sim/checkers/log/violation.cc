@@ -32,6 +32,11 @@ void Violations::Count(std::string_view checker) {
 void Violations::Add(Violation::Kind kind, std::string_view checker,
                      std::string text) {
   if (list_.size() >= kKept || IsDisabled(checker)) return;
+  // `event_storm` ends a run that would never end by itself.
+  if (kind == Violation::Kind::kLiveness && checker != "event_storm" &&
+      IsDisabled(ToString(kind))) {
+    return;
+  }
   list_.push_back({kind, std::string(checker), std::move(text)});
 }
 
