@@ -300,7 +300,7 @@ class GuideTest(SimulateCase):
 
     def test_the_listings_are_those_of_the_files(self):
         source = (EXAMPLES / "property_test.cc").read_text()
-        listing = re.search(r"(?s)RC_GTEST_PROP.*?\n}\n", source)[0]
+        listing = re.search(r"(?s)// Clients add.*\n}\n", source)[0]
         for text in listing, (EXAMPLES / "outage.scenario").read_text():
             self.assertIn(textwrap.indent(text, "    "), GUIDE)
         condition, file = re.search(r"condition `(.*)` in `(.*?)`", GUIDE).groups()
