@@ -123,5 +123,19 @@ TEST(ShrinkingTest, ATestsOwnPredicateIsShrunk) {
   EXPECT_EQ(HasOneLeaderAtATime(shrunk).verdict.kind, "property");
 }
 
+// Shrinking removes the operation that the property expects.
+TEST(ShrinkingTest, AssertionsAndExceptionsAreFailuresOfTheirOwn) {
+  const testing::AssertionResult result =
+      HoldsForAll([] { return *AnyScenario(Profile::kAll); },
+                  [](const Scenario& scenario) {
+                    RC_PRE(FaultsOf(scenario) > 0);
+                    RC_ASSERT(scenario.operations.at(0).at_us < 0);
+                    return Outcome();
+                  });
+  ASSERT_FALSE(result);
+  EXPECT_EQ(FaultsOf(PrintedScenario(result)), 1U) << result.message();
+  EXPECT_LE(PrintedScenario(result).operations.size(), 1U);
+}
+
 }  // namespace
 }  // namespace raregistry::sim

@@ -1,6 +1,7 @@
 #include "sim/property.h"
 
 #include <cstdio>
+#include <exception>
 #include <optional>
 #include <sstream>
 
@@ -23,7 +24,23 @@ Outcome RunAndReportCrash(const RunScenario& property,
                  ToText(*running_scenario).c_str());
   });
   const absl::Cleanup reset = [] { raft::SetCheckFailureHook(nullptr); };
-  return property(scenario);
+  try {
+    return property(scenario);
+  } catch (const rc::detail::CaseResult& result) {
+    if (result.type != rc::detail::CaseResult::Type::Failure) throw;
+    return {.verdict = {"property", "assertion"}, .text = result.description};
+  } catch (const std::exception& error) {
+    return {.verdict = {"property", "exception"}, .text = error.what()};
+  }
+}
+
+// A candidate that RC_PRE discards does not fail.
+Outcome RunCandidate(const RunScenario& run, const Scenario& scenario) {
+  try {
+    return run(scenario);
+  } catch (const rc::detail::CaseResult&) {
+    return {};
+  }
 }
 
 }  // namespace
@@ -31,7 +48,8 @@ Outcome RunAndReportCrash(const RunScenario& property,
 testing::AssertionResult HoldsForAll(const std::function<Scenario()>& generate,
                                      const RunScenario& property, int cost) {
   const RunScenario run = std::bind_front(RunAndReportCrash, property);
-  rc::detail::TestParams params = rc::detail::configuration().testParams;
+  const rc::detail::TestParams& given = rc::detail::configuration().testParams;
+  rc::detail::TestParams params = given;
   params.maxSuccess = (params.maxSuccess + cost - 1) / cost;
   params.disableShrinking = true;
   std::optional<Scenario> failing;
@@ -57,11 +75,12 @@ testing::AssertionResult HoldsForAll(const std::function<Scenario()>& generate,
   }
   std::fprintf(stderr, "shrinking a failure with %zu faults\n",
                FaultsOf(*failing));
-  const Shrunk shrunk = Shrink(*failing, run);
+  const Shrunk shrunk = Shrink(*failing, std::bind_front(RunCandidate, run));
   return testing::AssertionFailure()
          << ToString(shrunk.verdict) << ": " << run(shrunk.scenario).text
-         << "\n# Found with RC_PARAMS=seed=" << params.seed
-         << ", and shrunk in " << shrunk.runs << " runs"
+         << "\n# Found with RC_PARAMS=\"seed=" << given.seed
+         << " max_success=" << given.maxSuccess << " max_size=" << given.maxSize
+         << "\", and shrunk in " << shrunk.runs << " runs"
          << (shrunk.gave_up ? " (stopped early)" : "") << ":\n"
          << ToText(shrunk.scenario);
 }

@@ -13,7 +13,8 @@ namespace raregistry::sim {
 
 // `generate` dereferences RapidCheck generators. `property` simulates its
 // scenario, and returns OutcomeOf the run. While a failure is shrunk, it also
-// gets scenarios with fewer nodes, clients, faults and operations.
+// gets scenarios with fewer nodes, clients, faults and operations, and with
+// other times and numbers. A failed RC_ASSERT or an exception is a failure too.
 //
 // The number of cases is RapidCheck's `max_success`, divided by `cost`.
 testing::AssertionResult HoldsForAll(const std::function<Scenario()>& generate,

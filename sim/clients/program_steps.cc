@@ -88,8 +88,15 @@ void RecordProgramStep(const ClientContext& context, Process process,
                         Listed<registry::ProgramEvent>{&event}, listed,
                         [life] { return "life " + std::to_string(life); });
   if (const auto* received = std::get_if<registry::ResponseReceived>(&event)) {
-    context.trail->writes().OnResponse(context.scheduler->now(),
-                                       received->response.body);
+    context.trail->writes().OnResponse(
+        context.scheduler->now(), received->response.body, {process, life});
+  }
+  for (const registry::ProgramEffect& effect : effects) {
+    const auto* send = std::get_if<registry::SendRequest>(&effect);
+    if (send != nullptr &&
+        std::holds_alternative<registry::CommandRequest>(send->request.body)) {
+      context.trail->writes().OnSent(context.scheduler->now(), {process, life});
+    }
   }
   if (context.calls) ShowCalls(context, process, life, event, effects);
   if (!context.narrator) return;

@@ -60,10 +60,12 @@ void RequestProgram::Restart() {
 
 void RequestProgram::Call(registry::CallBody body, Done done) {
   if (!up()) return;
-  if (std::holds_alternative<registry::Operation>(body)) {
-    done = [this, asked = context_->scheduler->now(),
+  const bool write = std::holds_alternative<registry::Operation>(body);
+  if (write || std::holds_alternative<registry::ReadOperation>(body)) {
+    done = [this, write, asked = context_->scheduler->now(),
             done = std::move(done)](const registry::CallResult& result) {
-      context_->trail->writes().OnWaited(asked, context_->scheduler->now());
+      context_->trail->writes().OnWaited(asked, context_->scheduler->now(),
+                                         registry::ErrorOf(result), write);
       done(result);
     };
   }

@@ -361,7 +361,8 @@ void Workload::OnDone(uint32_t client, registry::CallId call,
   caller.pending.erase(found);
   trail_->writes().OnResponse(scheduler_->now(), result);
   if (std::holds_alternative<Operation>(pending.body)) {
-    trail_->writes().OnWaited(pending.asked, scheduler_->now());
+    trail_->writes().OnWaited(pending.asked, scheduler_->now(),
+                              registry::ErrorOf(result));
   }
   if (pending.position) responses_.emplace(*pending.position, result);
   CheckTime(client, pending);
@@ -413,6 +414,10 @@ void Workload::Die(uint32_t client, bool power) {
   power ? network_->PowerOff(process) : network_->KillProcess(process);
   for (const auto& [call, pending] : dying.pending) {
     if (!pending.number.has_value()) continue;
+    if (std::holds_alternative<Operation>(pending.body)) {
+      trail_->writes().OnWaited(pending.asked, scheduler_->now(),
+                                registry::Error::kOutcomeUnknown);
+    }
     ++effects_.outcome_unknown;
     order_.Abandoned(*pending.number);
   }

@@ -34,13 +34,39 @@ TEST(WriteTimesTest, AnOutageCountsAlthoughItNeverEnds) {
 }
 
 TEST(WriteTimesTest, AnOutageNeedsAClientThatKeepsTrying) {
+  using enum registry::Error;
   WriteTimes writes = WritesAt({1'000'000, 4'000'000}, 2'000'000, 4'000'000);
+  for (int64_t us = 1'100'000; us < 4'000'000; us += 100'000) {
+    writes.OnWaited(Instant(us), Instant(us + 5'000), kAlreadyRegistered);
+    writes.OnWaited(Instant(us), Instant(us + 5'000), kOk, /*write=*/false);
+  }
+  writes.OnWaited(Instant(3'995'000), Instant(4'000'000), kOk);
   EXPECT_EQ(writes.LongestOutage(), WriteGap());
-  writes.OnWaited(Instant(3'100'000), Instant(4'000'000));
-  writes.OnWaited(Instant(1'100'000), Instant(2'000'000));
-  EXPECT_EQ(writes.LongestOutage(), WriteGap());
-  writes.OnWaited(Instant(2'100'000), Instant(3'000'000));
+  writes.OnWaited(Instant(3'100'000), Instant(4'000'000), kOk);
+  EXPECT_EQ(writes.LongestOutage(), (WriteGap{3'100'000, 900'000, true}));
+  writes.OnWaited(Instant(1'100'000), Instant(2'000'000), kUnavailable);
+  EXPECT_EQ(writes.LongestOutage(), (WriteGap{1'000'000, 1'000'000, true}));
+  writes.OnWaited(Instant(2'100'000), Instant(3'000'000), kOutcomeUnknown);
   EXPECT_EQ(writes.LongestOutage(), (WriteGap{1'000'000, 3'000'000}));
+}
+
+TEST(WriteTimesTest, AnOutageThatOutlastsTheLastCallIsALowerBound) {
+  WriteTimes writes = WritesAt({1'000'000}, 2'000'000, 2'500'000);
+  writes.OnWaited(Instant(2'500'000), Instant(4'000'000),
+                  registry::Error::kUnavailable);
+  EXPECT_EQ(writes.LongestOutage(), (WriteGap{2'500'000, 1'500'000, true}));
+}
+
+TEST(WriteTimesTest, SlowRefusalsAreNoLongOutage) {
+  WriteTimes writes = WritesAt({1'000'000}, 2'000'000, 5'000'000);
+  const registry::Error taken = registry::Error::kAlreadyRegistered;
+  for (int64_t us = 1'000'000; us < 5'000'000; us += 300'000) {
+    writes.OnWaited(Instant(us), Instant(us + 300'000), taken);
+    writes.OnResponse(
+        Instant(us + 300'000),
+        registry::ResponseBody(registry::CommandReply{.error = taken}));
+  }
+  EXPECT_EQ(writes.LongestOutage().length_us, 300'000);
 }
 
 TEST(WriteTimesTest, AWindowCutsAGap) {

@@ -4,6 +4,8 @@
 #ifndef RAREGISTRY_SIM_SCENARIO_SCENARIO_GEN_H_
 #define RAREGISTRY_SIM_SCENARIO_SCENARIO_GEN_H_
 
+#include <limits>
+#include <numeric>
 #include <ostream>
 #include <string>
 #include <vector>
@@ -19,7 +21,15 @@ namespace raregistry::sim {
 // only the start of its range until RapidCheck's size has grown.
 template <typename T>
 rc::Gen<T> AnyBetween(T low, T high) {
-  return rc::gen::resize(rc::kNominalSize, rc::gen::inRange<T>(low, high + 1));
+  if (high < std::numeric_limits<T>::max()) {
+    return rc::gen::resize(rc::kNominalSize,
+                           rc::gen::inRange<T>(low, high + 1));
+  }
+  if (low == high) return rc::gen::just(high);
+  const T middle = std::midpoint(low, high);
+  return rc::gen::oneOf(AnyBetween<T>(low, middle),
+                        rc::gen::map(AnyBetween<T>(middle, high - 1),
+                                     [](T below) -> T { return below + 1; }));
 }
 
 // One fault of each kind that AnyScenario generates for this profile.

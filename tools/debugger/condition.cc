@@ -40,8 +40,7 @@ constexpr std::array<Word, 19> kWords = {{
     {"session", Takes::kNumber,
      "this session sends a request (reads have no session): session=17"},
     {"answer", Takes::kText,
-     "the member responds so to a call that matches key= and session=: "
-     "answer=ok"},
+     "a call that matches key= and session= gets this result: answer=ok"},
     {"disk", Takes::kTime, "a disk write took this long: disk>=100ms"},
     {"paused", Takes::kTime,
      "the member did not run for this long: paused>=500ms"},
@@ -166,6 +165,16 @@ absl::StatusOr<Condition> Condition::Parse(std::string_view text) {
 std::string_view Condition::key() const {
   const auto found = std::ranges::find(parts_, "key", &Part::word);
   return found == parts_.end() ? std::string_view() : found->value;
+}
+
+std::optional<int64_t> Condition::session() const {
+  for (const Part& part : parts_) {
+    if (part.word == "session" && part.compare == Compare::kIs &&
+        parts_.size() > 1) {
+      return part.number;
+    }
+  }
+  return std::nullopt;
 }
 
 bool Condition::IsState() const {

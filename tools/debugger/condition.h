@@ -32,6 +32,9 @@ class Condition {
   std::string WhyNeverSimulated(uint32_t nodes) const;
   // The REGISTRY/KEY that it is about, or nothing.
   std::string_view key() const;
+  // The one session to which it restricts its other words, if any.
+  std::optional<int64_t> session() const;
+  bool Has(std::string_view word) const;
   const std::string& text() const { return text_; }
 
  private:
@@ -46,7 +49,6 @@ class Condition {
     bool Admits(uint64_t actual) const;
   };
   bool Holds(const Part& part, const Turn& turn, bool no_majority) const;
-  bool Has(std::string_view word) const;
   bool Matches(const Span& call) const;
   bool Matches(const NameChange& name) const;
   bool Contradicts(const Part& upper) const;

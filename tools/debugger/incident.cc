@@ -254,7 +254,8 @@ absl::StatusOr<Reconstruction> ConvertIncident(const Run& run,
     absl::StrAppend(&made.scenario, "at ", at, " ", outage.kind,
                     " program=", program,
                     " length_us=", (end - outage.begin).value(),
-                    outage.of_node ? "" : " after_calls=1", "\n");
+                    outage.of_node ? "" : " after_calls=1",
+                    outage.end && !outage.guessed ? "" : "  # a guess", "\n");
   }
   for (const auto& [recorded, tested] : *mapping) {
     if (!used.contains(recorded) && !victims.empty()) {

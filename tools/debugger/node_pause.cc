@@ -21,12 +21,12 @@ NodePause EstimatePause(const PauseEvidence& evidence) {
   const raft::Duration length = missed_deadline || backlog
                                     ? std::max(overdue, std::min(waited, idle))
                                     : overdue;
-  if (!missed_deadline && length > overdue) return {length, kAmbiguous};
-  const int64_t unknown_us = idle.value() - length.value();
-  return {length,
-          unknown_us <= std::max(kPauseAccuracy.value(), length.value() / 10)
-              ? kExact
-              : kLowerBound};
+  const bool whole = idle.value() - length.value() <=
+                     std::max(kPauseAccuracy.value(), length.value() / 10);
+  if (!missed_deadline && length > overdue) {
+    return {length, whole ? kAmbiguous : kAmbiguousLowerBound};
+  }
+  return {length, whole ? kExact : kLowerBound};
 }
 
 }  // namespace raregistry::tools

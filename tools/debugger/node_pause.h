@@ -14,6 +14,7 @@ struct NodePause {
     kExact,
     kLowerBound,  // The pause may have begun much earlier.
     kAmbiguous,   // The network may have held the member's messages instead.
+    kAmbiguousLowerBound,  // Both doubts apply.
   };
 
   raft::Duration length;

@@ -22,6 +22,8 @@ TEST(NodePauseTest, BeginsWithTheFirstMessageThatWaited) {
 TEST(NodePauseTest, ADistantDeadlineGivesOnlyALowerBound) {
   EXPECT_EQ(PauseOf(1'500, 200, 0, false),
             (NodePause{raft::Millis(200), Certainty::kLowerBound}));
+  EXPECT_EQ(PauseOf(3'000, 0, 2'000, true),
+            (NodePause{raft::Millis(2'000), Certainty::kAmbiguousLowerBound}));
   EXPECT_EQ(PauseOf(1'500, 1'450, 0, false),
             (NodePause{raft::Millis(1'450), Certainty::kExact}));
 }

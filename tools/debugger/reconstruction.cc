@@ -138,6 +138,8 @@ std::string GuessOf(const NodePause& pause) {
       return "it lasted at least this long";
     case NodePause::Certainty::kAmbiguous:
       return "the network may have held its messages instead";
+    case NodePause::Certainty::kAmbiguousLowerBound:
+      return "it lasted at least this long, or the network held its messages";
     case NodePause::Certainty::kExact:
       break;
   }

@@ -53,14 +53,14 @@ std::string WhyGone(const NameChange& name, bool evicted = false) {
 }
 
 std::string PauseWords(const NodePause& pause) {
-  const std::string length = Seconds(pause.length);
-  if (pause.certainty == NodePause::Certainty::kAmbiguous) {
+  using enum NodePause::Certainty;
+  const NodePause::Certainty certainty = pause.certainty;
+  const bool whole = certainty == kExact || certainty == kAmbiguous;
+  const std::string length = (whole ? "" : "at least ") + Seconds(pause.length);
+  if (certainty == kAmbiguous || certainty == kAmbiguousLowerBound) {
     return " did not run for " + length + ", or the network held its messages";
   }
-  return absl::StrCat(
-      " runs again: it did not for ",
-      pause.certainty == NodePause::Certainty::kExact ? "" : "at least ",
-      length);
+  return " runs again after a pause of " + length;
 }
 
 // The owner did not give the name back: its client was lost.

@@ -378,8 +378,7 @@ std::optional<Turn> TurnBuilder::Take(const registry::Node& node,
   if (!turn_.has_value()) return std::nullopt;
   if (options_.names) CollectNames(node);
   turn_->after = view_;
-  turn_->paused = known_pause_.has_value() ? NodePause{*known_pause_}
-                                           : EstimatePause(pause_);
+  turn_->paused = known_pause_.value_or(EstimatePause(pause_));
   known_pause_.reset();
   turn_->founding = founding_;
   if (view_.role == raft::Role::kLeader) NoteMembers(node.raft().members());

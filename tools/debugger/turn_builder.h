@@ -71,7 +71,7 @@ class TurnBuilder {
   // Call IDs begin with Replica::founding_id, which the node does not know.
   void SetFounding(raft::FoundingId founding) { founding_ = founding; }
   // Replaces the estimate of the pause before the turn that is under way.
-  void SetPaused(raft::Duration length) { known_pause_ = length; }
+  void SetPaused(const NodePause& pause) { known_pause_ = pause; }
 
  private:
   struct OpenRequest {
@@ -105,7 +105,7 @@ class TurnBuilder {
   raft::Time deadline_ = raft::Time::Never();  // when it should have a turn
   std::optional<raft::Time> previous_turn_;
   PauseEvidence pause_;  // of the turn
-  std::optional<raft::Duration> known_pause_;
+  std::optional<NodePause> known_pause_;
   std::map<raft::NodeId, Place> first_sent_;  // of each peer's messages in it
   // Writes that its disk has not finished, by token.
   std::map<raft::PersistToken, raft::Time> writes_;

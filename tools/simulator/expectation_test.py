@@ -60,6 +60,28 @@ class ConditionTest(SimulateCase):
             refusal = self.scenario(f"expect never {word}", code=2)
             self.assertRegex(refusal, "misses some outages|only a recording")
 
+    def test_a_freeze_that_ends_with_a_kill_is_a_pause(self):
+        run = BASE + "at 2s Freeze victim=n2 length=3s; at 4s Kill victim=n2; "
+        self.scenario(run + "expect never paused>=2s", code=16)
+        self.scenario(run + "expect never paused>2s")
+        self.scenario(run + "expect never paused>=1s from=2.1s until=2.2s", code=16)
+        self.scenario(run + "expect never paused>=1s from=4.1s")
+
+    def test_a_window_within_a_freeze_sees_it(self):
+        run = BASE + "at 2s Freeze victim=n2 length=3s; "
+        self.scenario(run + "expect never paused>=1s from=2s until=4s", code=16)
+        self.scenario(run + "expect seen paused>=1s from=5s until=6s")
+        self.scenario(run + "expect never paused>=1s until=2s")
+
+    def test_a_pause_has_the_role_from_before_it(self):
+        run = BASE + "at 2s Freeze victim=n1 length=3s; "
+        for end in "", "at 4s ReplaceDisk victim=n1 length=1s; ":
+            self.scenario(run + end + "expect never role=leader paused>=1s", code=16)
+
+    def test_a_session_that_does_not_exist_cannot_be_judged(self):
+        run = BASE + REGISTER + "expect never session=999 answer=ok"
+        self.assertIn("involves session=999", self.scenario(run, code=16))
+
     def test_the_turns_of_a_name_include_its_responses(self):
         turns = self.scenario(BASE + LOOKUP, "--turns", "--only=unique/db")
         self.assertIn("not_found", turns)
@@ -102,9 +124,17 @@ class ShrinkTest(SimulateCase):
         self.assertRegex(small, r"(?s)\nat [^\n]*\nheal .*never election from=1s")
         self.assertNotIn("expect seen", small)
 
-    def test_a_gap_keeps_its_writer(self):
-        outage = "at 2s Kill victim=n1,n2 length=2s; expect write_gap<=1s"
+    def test_a_gap_keeps_its_writer_and_follows_a_write(self):
+        outage = "at 100ms SlowDisk victim=n2 percent=200 length=1s; "
+        outage += "at 2s Kill victim=n1,n2 length=2s; expect write_gap<=1s"
         self.assertIn("workload writer", self.shrink(WRITER + outage))
+        self.assertNotIn("redirected", self.simulate("--scenario=small", code=16))
+
+    def test_a_result_without_faults_keeps_the_calls_about_its_name(self):
+        create = 'op 800ms CreateRegistry registry="own" kind=unique; '
+        lines = f"{REGISTER}op 2s Unregister {NAME}; op 3s Lookup {NAME} result=ok"
+        small = self.shrink(create + lines.replace("unique", "own"))
+        self.assertRegex(small, "(?s)CreateRegistry.*Register.*Unregister.*Lookup")
 
     def test_a_result_still_fails_because_of_a_fault(self):
         lost = f"at 1.5s ClientCrash length=1ms; op 5.5s Lookup {NAME} result=ok"
@@ -125,11 +155,32 @@ class SummaryTest(SimulateCase):
                 self.assertNotRegex(output, "without a write|heals")
 
     def test_operations_that_keep_trying_show_an_outage(self):
-        tries = [f"op {ms}ms Register {NAME} process={ms}" for ms in range(700, 5000, 100)]
+        times = range(700, 5000, 100)
+        tries = [f"op {ms}ms Register {NAME} process={ms}" for ms in times]
         text = "; ".join(tries).replace("unique", "duplicate")
         output = self.scenario(f"{BASE}at 2s Kill victim=n1,n2 length=2s; {text}")
         self.assertRegex(output, r"without a write: 2\.\d+s, from 1\.9")
         self.assertIn("Register.unavailable", output)
+
+    def test_polling_for_a_taken_name_is_no_outage(self):
+        times = range(1200, 5000, 200)
+        polls = "".join(f"op {ms}ms client=1 Register {NAME}; " for ms in times)
+        last = 'op 5.1s Register registry="unique" key="b"'
+        output = self.scenario(f"{BASE}config clients=2; {REGISTER}{polls}{last}")
+        self.assertIn("Register.already_registered", output)
+        self.assertNotIn("without a write", output)
+
+    def test_programs_and_http_clients_show_an_outage(self):
+        outage = "; at 2s Kill victim=n1,n2 length=3s"
+        for workloads in "workload names", "workload names; workload http":
+            output = self.scenario(BASE + workloads + outage)
+            self.assertRegex(output, r"without a write: 3\.\d+s")
+
+    def test_an_outage_after_the_last_operation_is_a_lower_bound(self):
+        run = f"at 2s Kill victim=n1,n2 length=5s; op 2.5s Unregister {NAME}"
+        for end in "", "; at 3.4s ClientCrash length=5s":
+            output = self.scenario(BASE + REGISTER + run + end)
+            self.assertRegex(output, r"without a write: at least \d\.\d+s, from 2\.5")
 
     def test_a_refused_start_and_its_file_are_named(self):
         text = BASE + WRITER + "at 3s DamageDisk victim=n3 kind=newest_bit; "

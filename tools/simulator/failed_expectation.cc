@@ -17,6 +17,34 @@ bool DemandsEvent(const sim::Expectation& expectation) {
          expectation.kind == sim::Expectation::Kind::kGapAtLeast;
 }
 
+// Returns the key of the name that a call is about, or an empty string.
+template <typename Body>
+std::string KeyOf(const Body& body) {
+  if constexpr (requires { std::string(body.key); }) {
+    return body.key;
+  } else if constexpr (requires { body.index(); }) {
+    return std::visit([](const auto& one) { return KeyOf(one); }, body);
+  } else {
+    return "";
+  }
+}
+
+// Returns the earlier calls that have the key of a call with a wrong result,
+// and their results.
+FailedExpectation::Calls CallsOfKey(const SimulatedRun& run,
+                                    const UnmetExpectation& unmet) {
+  const auto* position = std::get_if<size_t>(&unmet.line);
+  if (position == nullptr) return {};
+  const std::vector<sim::TimedOperation>& all = run.scenario().operations;
+  const std::string key = KeyOf(all[*position].body);
+  FailedExpectation::Calls calls;
+  for (size_t i = 0; !key.empty() && i < *position; ++i) {
+    if (KeyOf(all[i].body) == key)
+      calls.emplace_back(all[i].body, ResultOf(run, i));
+  }
+  return calls;
+}
+
 }  // namespace
 
 absl::StatusOr<FailedExpectation> FailedExpectation::Choose(
@@ -35,6 +63,9 @@ absl::StatusOr<FailedExpectation> FailedExpectation::Choose(
     } else {
       failed.file_.outcomes = {std::get<sim::Expectation>(unmet.line)};
     }
+    failed.follows_write_ =
+        run.result().writes.HasWriteBefore(unmet.at.micros());
+    failed.calls_ = CallsOfKey(run, unmet);
     failed.needs_faults_ = failed.IsMetWithoutFaults(failed.file_.scenario);
     if (!unmet.judged) {
       why = "the run cannot judge its expectation";
@@ -65,7 +96,12 @@ bool FailedExpectation::FailsIn(const SimulatedRun& run) const {
       position != nullptr && ResultOf(run, *position) != result_) {
     return false;
   }
-  return !needs_faults_ || IsMetWithoutFaults(run.scenario());
+  if (kind_ == "write_gap" && follows_write_ &&
+      !run.result().writes.HasWriteBefore(unmet.front().at.micros())) {
+    return false;
+  }
+  return needs_faults_ ? IsMetWithoutFaults(run.scenario())
+                       : CallsOfKey(run, unmet.front()) == calls_;
 }
 
 bool FailedExpectation::IsMetWithoutFaults(sim::Scenario scenario) const {

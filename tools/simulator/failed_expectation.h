@@ -5,6 +5,8 @@
 
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "sim/scenario/scenario_text.h"
@@ -14,6 +16,9 @@ namespace raregistry::tools {
 
 class FailedExpectation {
  public:
+  using Calls = std::vector<
+      std::pair<registry::CallBody, std::optional<registry::Error>>>;
+
   // Chooses the earliest unmet expectation of `file` that can be shrunk. The
   // run must not crash. The error says why there is none.
   static absl::StatusOr<FailedExpectation> Choose(
@@ -36,7 +41,11 @@ class FailedExpectation {
   std::optional<registry::Error> result_;  // that the operation got instead
   // Whether the faults cause the failure. They must then remain its cause:
   // a lookup also fails once the shrinker has removed the registration.
+  // Otherwise, the earlier calls about the same name must remain.
   bool needs_faults_ = false;
+  Calls calls_;
+  // A gap before the first write is a slow start, which is another failure.
+  bool follows_write_ = false;
 };
 
 }  // namespace raregistry::tools

@@ -203,7 +203,8 @@ void ListRules() {
   constexpr size_t kIndent = 33;
   std::puts(
       "A run ends at its first violation of a rule. sim/rules/README.md has "
-      "the details.");
+      "the details.\nIn --disable_rule, `liveness` stands for all rules of "
+      "progress.");
   std::string group;
   for (const sim::Rule& rule : sim::AllRules()) {
     if (std::exchange(group, rule.group) != rule.group) {

@@ -32,20 +32,28 @@ class ConditionWatch {
  public:
   // When the clients leave at `end`, every name is released. That proves
   // nothing, so no window reaches beyond it.
-  ConditionWatch(const sim::Expectation& expected, raft::Time end)
+  ConditionWatch(const sim::Expectation& expected, raft::Time end,
+                 const std::vector<FatalFreeze>* fatal_freezes)
       : expected_(expected),
+        fatal_freezes_(fatal_freezes),
         condition_(*Condition::Parse(expected.condition)),
         from_(expected.from_us.value_or(0)),
         until_(std::min(end.micros(), expected.until_us.value_or(INT64_MAX))),
         end_(end) {
     if (!condition_.key().empty()) {
-      key_ = *Condition::Parse("key=" + std::string(condition_.key()));
+      unseen_.push_back(
+          *Condition::Parse("key=" + std::string(condition_.key())));
+    }
+    if (const std::optional<int64_t> session = condition_.session()) {
+      unseen_.push_back(*Condition::Parse(absl::StrCat("session=", *session)));
     }
   }
 
   void OnTurn(const Stop& stop) {
     const Turn& turn = stop.turn;
-    if (key_.has_value() && key_->Holds(turn, false)) key_.reset();
+    std::erase_if(unseen_,
+                  [&](const Condition& one) { return one.Holds(turn, false); });
+    if (condition_.Has("paused")) return WatchPauses(stop);
     if (!condition_.Holds(turn, stop.timeline.no_majority())) {
       return OnEnd(turn.place.member, turn.at);
     }
@@ -71,10 +79,13 @@ class ConditionWatch {
     if (from_ >= end_ || expected_.until_us > end_.micros()) {
       return Unjudged(expected_, end_, "the run ended at " + Moment(end_));
     }
-    if (!key_.has_value()) return std::nullopt;
+    if (unseen_.empty()) return std::nullopt;
+    const Condition& first = unseen_.front();
     return Unjudged(
         expected_, until_,
-        "nothing in the run involves " + std::string(condition_.key()));
+        absl::StrCat(
+            "nothing in the run involves ",
+            first.key().empty() ? first.text() : std::string(first.key())));
   }
 
  private:
@@ -84,6 +95,35 @@ class ConditionWatch {
     raft::Time begin;
     raft::Time end;
   };
+
+  // The other words may hold in the turn before a pause, or in the one after.
+  void WatchPauses(const Stop& stop) {
+    const Turn& turn = stop.turn;
+    const raft::NodeId member = turn.place.member;
+    Turn& last = last_turns_[member];
+    const auto holds = [&](const Turn& one) {
+      return one.place.valid() &&
+             condition_.Holds(one, stop.timeline.no_majority());
+    };
+    last.paused = turn.paused;
+    if (holds(last) || holds(turn)) {
+      AddPause(member,
+               raft::Time(turn.at.micros() - turn.paused.length.value()),
+               turn.at);
+    }
+    last = turn;
+    for (const FatalFreeze& freeze : *fatal_freezes_) {
+      if (freeze.member != member || freeze.last_turn != turn.at) continue;
+      last.paused = {freeze.length};
+      if (holds(last))
+        AddPause(member, freeze.begin, freeze.begin + freeze.length);
+    }
+  }
+
+  // A pause counts if it overlaps the window, or ends just as that begins.
+  void AddPause(raft::NodeId member, raft::Time begin, raft::Time end) {
+    if (begin < until_) Add({member, begin, end + raft::Duration(1)});
+  }
 
   void Add(Episode episode) {
     const bool inside = episode.begin <= until_ &&
@@ -101,7 +141,7 @@ class ConditionWatch {
   std::string HeldText() const {
     std::string text = absl::StrCat("it held on ", ToString(first_->member),
                                     " at ", Moment(first_->begin));
-    text += condition_.IsState()
+    text += condition_.IsState() || condition_.Has("paused")
                 ? ", for " + Seconds(first_->end - first_->begin)
                 : ", for one turn";
     if (count_ > 1) absl::StrAppend(&text, "; ", count_, " times in all");
@@ -120,12 +160,14 @@ class ConditionWatch {
   }
 
   sim::Expectation expected_;
+  const std::vector<FatalFreeze>* fatal_freezes_;
   Condition condition_;
-  std::optional<Condition> key_;  // until a turn involves that name
+  std::vector<Condition> unseen_;  // its key and session, until a turn has them
   raft::Time from_;
   raft::Time until_;
   raft::Time end_;
   std::map<raft::NodeId, raft::Time> since_;  // of the unfinished episodes
+  std::map<raft::NodeId, Turn> last_turns_;   // only for `paused`
   std::optional<Episode> first_;
   std::optional<Episode> first_outside_;  // of the window
   uint64_t count_ = 0;
@@ -214,7 +256,7 @@ std::vector<UnmetExpectation> JudgeOutcomes(
   std::vector<ConditionWatch> watches;
   for (const sim::Expectation& one : expected) {
     if (!one.is_gap()) {
-      watches.emplace_back(one, run.end());
+      watches.emplace_back(one, run.end(), &run.fatal_freezes());
     } else if (auto failed = JudgeGap(one, run.result().writes)) {
       unmet.push_back(*std::move(failed));
     }

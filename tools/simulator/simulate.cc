@@ -49,7 +49,7 @@ using Options = SimulateOptions;
 
 constexpr int kExitUsage = 2;
 // More missed faults than this are listed only with --strict.
-constexpr size_t kMissesListed = 4;
+constexpr size_t kMissesListed = 3;
 
 // The options of the one seed that is asked for, or of the first.
 sim::SeedOptions FirstOf(const SweepOptions& sweep) {

@@ -61,9 +61,9 @@ void PrintLostNodes(const SweepResult& result) {
   const uint64_t lost =
       result.CountOf("copies_refused") + result.CountOf("copies_found_lost");
   if (lost == 0) return;
-  std::printf(
-      "  Nodes:   %s refused to run on corrupt data; --story says why\n",
-      Grouped(lost).c_str());
+  std::printf("  Nodes:   %s refused to run on corrupt data; %s says why\n",
+              Grouped(lost).c_str(),
+              result.runs == 1 ? "--story" : "--story with one --seed");
 }
 
 void PrintChecked(const SweepRecord& record) {
@@ -89,13 +89,14 @@ void PrintChecked(const SweepRecord& record) {
                                               : " no healthy majority was left");
   }
   if (absl::StrContains(record.options, "--disable_rule=liveness")) {
-    progress = "NOT progress";
+    progress.clear();
   }
   if (result.runs_unknown > 0) {
-    absl::StrAppend(&progress, "; `search` gave up in ", result.runs_unknown,
+    absl::StrAppend(&progress, progress.empty() ? "" : "; ",
+                    "`search` gave up in ", result.runs_unknown,
                     " of the runs");
   }
-  std::printf("           %s\n", progress.c_str());
+  if (!progress.empty()) std::printf("           %s\n", progress.c_str());
 }
 
 void PrintDisabledRules(const std::string& flags) {
@@ -112,9 +113,10 @@ std::string OutcomeText(uint64_t elections, const sim::WriteGap& gap) {
   std::string text =
       Grouped(elections) + (elections == 1 ? " election" : " elections");
   if (gap.length_us == 0) return text;
-  return absl::StrCat(text, "; longest time without a write: ",
-                      Seconds(raft::Duration(gap.length_us)), ", from ",
-                      Seconds(raft::Duration(gap.from_us)));
+  return absl::StrCat(
+      text, "; longest time without a write: ", gap.at_least ? "at least " : "",
+      Seconds(raft::Duration(gap.length_us)), ", from ",
+      Seconds(raft::Duration(gap.from_us)));
 }
 
 void PrintSummary(const SweepRecord& record, const std::string& faults) {
@@ -222,7 +224,8 @@ void FailurePrinter::Print(const SweepFailure& failure) {
     text += "\nread it:  " + reproduce.substr(reproduce.find(' ')) +
             " --story --html=run.html";
   }
-  if (first && advise_ && failure.checker != "seen") {
+  if (first && advise_ && failure.checker != "seen" &&
+      !absl::StrContains(failure.text, "it cannot be judged")) {
     text += "\nshrink it:" + reproduce.substr(reproduce.find(' ')) +
             " --shrink --scenario_out=shrunk.scenario";
   }

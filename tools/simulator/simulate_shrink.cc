@@ -161,7 +161,10 @@ int ExitCodeOf(const sim::Verdict& expected, const SweepResult& result) {
 }
 
 absl::StatusOr<ShrinkReport> ShrinkFailure(
-    const sim::Scenario& failing, const FailedExpectation* expectation) {
+    sim::Scenario failing, const FailedExpectation* expectation) {
+  if (expectation == nullptr) {
+    for (sim::TimedOperation& one : failing.operations) one.result.reset();
+  }
   // The workers inherit the handler, so a Ctrl-C does not look like a crash.
   for (const int number : {SIGINT, SIGTERM}) {
     std::signal(number, [](int) { interrupted = 1; });

@@ -47,7 +47,7 @@ struct ShrinkReport {
 // FailedPrecondition if `failing` does not fail in a process of its own.
 // It must violate a rule, unless `expectation` is given.
 absl::StatusOr<ShrinkReport> ShrinkFailure(
-    const sim::Scenario& failing, const FailedExpectation* expectation);
+    sim::Scenario failing, const FailedExpectation* expectation);
 // For people, with the command that repeats it; `out`: where the scenario is
 // written to, or empty.
 std::string ToText(const ShrinkReport& report, const std::string& out);

@@ -63,14 +63,25 @@ SimulatedRun::SimulatedRun(sim::Scenario scenario)
     : scenario_(std::move(scenario)) {
   MessageMatcher matcher;
   std::map<uint32_t, Place> turns;  // of each node, under way
+  std::map<uint32_t, std::pair<const sim::Turns*, FatalFreeze>> lives;
   sim::Observers observers;
   observers.nodes.on_step = [&](const NodeStep& step) {
+    lives[step.node] = {&step.turns,
+                        {MemberOf(step), raft::Time(step.at.value())}};
     Place& turn = turns[step.node];
     if (!turn.valid()) turn = {MemberOf(step), step.number};
     matcher.OnStep(turn, raft::Time(step.at.value()), step.event, step.effects);
     if (std::holds_alternative<raft::Flush>(step.event)) turn = {};
   };
-  observers.nodes.on_end = [&](uint32_t node) { turns.erase(node); };
+  observers.nodes.on_end = [&](uint32_t node) {
+    turns.erase(node);
+    const auto life = lives.extract(node);
+    if (life.empty() || !life.mapped().first->paused()) return;
+    auto& [process, freeze] = life.mapped();
+    freeze.begin = raft::Time(process->paused_from().value());
+    freeze.length = raft::Duration(process->paused_for());
+    fatal_freezes_.push_back(freeze);
+  };
   result_ = sim::Simulate(scenario_, observers);
   matches_ = matcher.Match();
   for (const sim::Strike& one : result_.strikes) strikes_[one.fault] = one;
@@ -106,7 +117,7 @@ class SimulatedRun::Playback {
     builder->OnStep(at, step.event, step.effects, step.state);
     const sim::Instant thawed = step.turns.paused_until();
     if (std::exchange(process.thawed, thawed) != thawed) {
-      builder->SetPaused(raft::Duration(thawed - step.turns.paused_from()));
+      builder->SetPaused({raft::Duration(thawed - step.turns.paused_from())});
     }
     counts_[member] = builder->counts();
     if (!std::holds_alternative<raft::Flush>(step.event)) return;

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <map>
 #include <string>
+#include <vector>
 
 #include "raft/base/types.h"
 #include "sim/cluster/strike.h"
@@ -16,6 +17,14 @@
 #include "tools/debugger/turn_builder.h"
 
 namespace raregistry::tools {
+
+// A freeze that ends with the process, so that no turn shows it.
+struct FatalFreeze {
+  raft::NodeId member;
+  raft::Time last_turn;
+  raft::Time begin = {};
+  raft::Duration length = {};
+};
 
 class SimulatedRun : public Run {
  public:
@@ -29,6 +38,9 @@ class SimulatedRun : public Run {
   raft::Time end() const { return raft::Time(result_.simulated_us); }
   const sim::Scenario& scenario() const { return scenario_; }
   const sim::SimulationResult& result() const { return result_; }
+  const std::vector<FatalFreeze>& fatal_freezes() const {
+    return fatal_freezes_;
+  }
   size_t voters() const override;
   std::string Headline() const override;
   std::string Fine() const override { return "no rule was broken"; }
@@ -39,6 +51,7 @@ class SimulatedRun : public Run {
   sim::Scenario scenario_;
   std::map<raft::NodeId, Matches> matches_;
   std::map<size_t, sim::Strike> strikes_;
+  std::vector<FatalFreeze> fatal_freezes_;
   sim::SimulationResult result_;
 };
 

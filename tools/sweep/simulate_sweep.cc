@@ -91,7 +91,8 @@ std::string Report(const sim::SimulationResult& result) {
   out << "R " << result.digest << ' ' << result.events << ' '
       << result.simulated_us << ' ' << hurt << ' '
       << result.linearizability_unknown << ' ' << result.operations << ' '
-      << result.probes << ' ' << gap.from_us << ' ' << gap.length_us << '\n';
+      << result.probes << ' ' << gap.from_us << ' ' << gap.length_us << ' '
+      << gap.at_least << '\n';
   return out.str();
 }
 
@@ -358,7 +359,7 @@ class Sweeper {
     *in >> digest >> events >> simulated_us >> hurt >> unknown >> operations >>
         probes;
     sim::WriteGap gap;
-    *in >> gap.from_us >> gap.length_us;
+    *in >> gap.from_us >> gap.length_us >> gap.at_least;
     CHECK(!in->fail());
     result_.AddWriteGap(worker->seed, gap);
     result_.operations_min = std::exchange(finished_, true)

@@ -195,6 +195,9 @@ bool ReadMember(const std::string& name, JsonScanner* in, SweepRecord* record) {
   if (name == "longest_write_gap_from_us") {
     return in->ParseInt(&result.write_gap.from_us);
   }
+  if (name == "longest_write_gap_is_lower_bound") {
+    return in->ParseBool(&result.write_gap.at_least);
+  }
   if (name == "longest_write_gap_seed") {
     return in->ParseUint(&result.write_gap_seed);
   }
@@ -324,6 +327,7 @@ std::string ToJson(const SweepRecord& record) {
   json.Key("elections").Unsigned(result.elections());
   json.Key("longest_write_gap_us").Number(result.write_gap.length_us);
   json.Key("longest_write_gap_from_us").Number(result.write_gap.from_us);
+  json.Key("longest_write_gap_is_lower_bound").Bool(result.write_gap.at_least);
   json.Key("longest_write_gap_seed").Unsigned(result.write_gap_seed);
   json.Key("not_sealed").Text(result.unsealed);
   json.Key("void").Bool(IsVoid(result));

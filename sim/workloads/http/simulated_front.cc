@@ -60,13 +60,14 @@ void SimulatedFront::Boot() {
       static_cast<registry::RequestEntropy*>(this), http_->lease_only);
   link_ = std::make_unique<registry::ClientLink>(
       options, context_->network->transport(process_), turns_.Read());
-  link_->SetCompletion([this](registry::CallId call,
-                              const registry::CallResult& result) {
-    context_->trail->writes().OnResponse(context_->scheduler->now(), result);
-    dispatcher_->OnCallResult(registry::ClusterCallId(call.value()), result,
-                              now_);
-    PerformEffects();
-  });
+  link_->SetCompletion(
+      [this](registry::CallId call, const registry::CallResult& result) {
+        context_->trail->writes().OnResponse(context_->scheduler->now(), result,
+                                             {process_, turns_.life()});
+        dispatcher_->OnCallResult(registry::ClusterCallId(call.value()), result,
+                                  now_);
+        PerformEffects();
+      });
   turns_.Request();
 }
 
@@ -197,9 +198,12 @@ void SimulatedFront::PerformEffects() {
 }
 
 void SimulatedFront::Perform(registry::StartClusterCall& effect) {
-  if (std::holds_alternative<registry::Operation>(effect.body) &&
-      !std::exchange(has_session_, true)) {
-    link_->Want({.nonce = NewNonce(), .grace = raft::Duration(0)});
+  if (std::holds_alternative<registry::Operation>(effect.body)) {
+    context_->trail->writes().OnSent(context_->scheduler->now(),
+                                     {process_, turns_.life()});
+    if (!std::exchange(has_session_, true)) {
+      link_->Want({.nonce = NewNonce(), .grace = raft::Duration(0)});
+    }
   }
   link_->Call(registry::CallId(effect.call.value()), std::move(effect.body),
               now_ + effect.timeout);

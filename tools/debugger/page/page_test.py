@@ -154,6 +154,7 @@ class FaultWordsTest(unittest.TestCase):
             told = "\n".join(faults(page("--seed=3", flag, text="")))
             self.assertRegex(told, r"client \d+ is frozen for")
             told = re.sub(r"(?m)^((?:withheld|redirected): .*?) \(.*", r"\1", told)
+            told = re.sub(r"\(data/.*", "", told)  # The name of a corrupted file.
             self.assertNotRegex(told, r"[=_{]|\d{7}|leader|follower")
 
 
