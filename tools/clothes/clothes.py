@@ -11,6 +11,9 @@ Clothes differ in:
   jobs       how many processes share the seeds, so which runs came before in a
              process
 
+With --against, it instead compares this build with another one on every world,
+profile and workload. That proves that a refactoring has changed nothing.
+
 The first step in which two runs of a seed differ is found by running both side
 by side, and printed. Exit codes: 0 all equal, 13 a difference, 2 usage.
 """
@@ -18,9 +21,12 @@ by side, and printed. Exit codes: 0 all equal, 13 a difference, 2 usage.
 import argparse
 import dataclasses
 import os
+import pathlib
 import subprocess
 import sys
 import tempfile
+
+import suites
 
 FILL = 0x5A  # what malloc returns is full of this byte
 EXIT_DIFFER = 13
@@ -176,6 +182,28 @@ def build(config):
     return config, os.path.join(folder, "tools/simulate")
 
 
+def compare(clothes, seeds, flags):
+    """Returns the number of runs that differ from those in the first clothes."""
+    plain, differ = None, 0
+    for one in clothes:
+        found = digests(one, seeds, flags)
+        plain = plain or found
+        different = [
+            seed
+            for seed in sorted({*plain, *found}, key=int)
+            if plain.get(seed) != found.get(seed)
+        ]
+        differ += len(different)
+        print(
+            f"{one.name}: {len(found)} seeds, {len(different)} not as in {clothes[0].name}",
+            flush=True,
+        )
+        if different:
+            print(f"seed {different[0]}:")
+            show(clothes[0], one, different[0], flags)
+    return differ
+
+
 def main():
     parser = argparse.ArgumentParser(
         allow_abbrev=False,
@@ -191,27 +219,27 @@ def main():
     parser.add_argument(
         "--binaries", default="", help="comma-separated paths of other simulate builds"
     )
+    parser.add_argument(
+        "--against",
+        metavar="PATH",
+        help="compare only with this build, on every world, profile and workload",
+    )
     parser.add_argument("simulate")
     args, flags = parser.parse_known_args()
 
     binaries = [("this build", os.path.abspath(args.simulate))]
-    binaries += [(path, os.path.abspath(path)) for path in args.binaries.split(",") if path]
-    binaries += [build(config) for config in args.configs.split(",") if config]
-    clothes = wardrobe(binaries, args.jobs)
-    plain, differ = None, 0
-    for one in clothes:
-        found = digests(one, args.seeds, flags)
-        plain = plain or found
-        different = [
-            seed
-            for seed in sorted({*plain, *found}, key=int)
-            if plain.get(seed) != found.get(seed)
-        ]
-        differ += len(different)
-        print(f"{one.name}: {len(found)} seeds, {len(different)} not as in plain", flush=True)
-        if different:
-            print(f"seed {different[0]}:")
-            show(clothes[0], one, different[0], flags)
+    if args.against:
+        other = os.path.join(os.environ.get("BUILD_WORKING_DIRECTORY", ""), args.against)
+        pair = [Clothes(*binaries[0], args.jobs), Clothes(other, other, args.jobs)]
+        differ = 0
+        with tempfile.TemporaryDirectory() as directory:
+            for suite in suites.all_suites(other, pathlib.Path(directory)):
+                print(*suite, flush=True)
+                differ += compare(pair, args.seeds, suite + flags)
+    else:
+        binaries += [(path, os.path.abspath(path)) for path in args.binaries.split(",") if path]
+        binaries += [build(config) for config in args.configs.split(",") if config]
+        differ = compare(wardrobe(binaries, args.jobs), args.seeds, flags)
     sys.exit(EXIT_DIFFER if differ else 0)
 
 

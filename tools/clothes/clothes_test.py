@@ -3,10 +3,14 @@
 Usage: clothes_test.py CLOTHES SIMULATE PLANTED HASH_SALT
 """
 
+import pathlib
 import re
 import subprocess
 import sys
+import tempfile
 import unittest
+
+import suites
 
 CLOTHES, SIMULATE, PLANTED, HASH_SALT = sys.argv[1:5]
 PLANTED_AT_US = 1_000_000  # testdata/mutants/uninitialised_read.patch
@@ -41,6 +45,14 @@ class ClothesTest(unittest.TestCase):
         # A microsecond later, or (if it was a wake-up, which is void when it
         # comes at another time than was asked for) another step altogether.
         self.assertGreater(right_us, left_us)
+
+    def test_every_world_profile_and_workload_has_a_suite(self):
+        with tempfile.TemporaryDirectory() as directory:
+            found = list(suites.all_suites(SIMULATE, pathlib.Path(directory)))
+            workloads = {pathlib.Path(flags[0]).name for flags in found}
+        self.assertIn(["--world=proxies"], found)
+        self.assertIn(["--world=mixed", "--profile=degraded"], found)
+        self.assertLessEqual({"http", "letters", "limits", "slow_site"}, workloads)
 
     def test_addresses_salt_the_hash(self):
         """What absl::Hash gives depends on where the program lies."""
