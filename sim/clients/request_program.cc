@@ -17,8 +17,7 @@ RequestProgram::RequestProgram(ClientContext* context, Process process,
       lease_(lease),
       act_(std::move(act)),
       open_session_(open_session),
-      turns_(context->seed, process, context->scheduler,
-             NodeClock(Instant(), 0, 0)) {}
+      self_(context->seed, process, context->scheduler, context->network) {}
 
 void RequestProgram::Start() {
   Restart();
@@ -29,33 +28,30 @@ void RequestProgram::Restart() {
   if (up()) return;
   registry::ClientOptions options;
   options.endpoints = context_->endpoints;
-  options.nonce =
-      "requests-" + std::to_string(process_) + "-" + std::to_string(++life_);
+  options.nonce = "requests-" + std::to_string(process_) + "-" +
+                  std::to_string(self_.life() + 1);
   options.open_session = open_session_;
   options.session_ttl = lease_;
   options.attempt_timeout = options.dial_timeout = raft::Millis(400);
   options.backoff_max = raft::Millis(200);
   options.deadline = raft::Millis(1'500);
   options.reopen = true;
-  options.seed = raft::Mix(context_->seed, process_, life_);
+  options.seed = raft::Mix(context_->seed, process_, self_.life() + 1);
   context_->distance.Adapt(&options);
-  turns_.NewLife();
-  context_->network->StartProcess(process_);
-  link_ = std::make_unique<registry::ClientLink>(
-      options, context_->network->transport(process_), turns_.Read());
-  link_->SetObserver([this](const auto& event, const auto& effects) {
-    context_->trail->OnStep(context_->scheduler->now(), process_, event,
-                            effects,
-                            [this] { return "life " + std::to_string(life_); });
+  self_.Begin(options);
+  self_->SetObserver([this](const auto& event, const auto& effects) {
+    context_->trail->OnStep(
+        context_->scheduler->now(), process_, event, effects,
+        [this] { return "life " + std::to_string(self_.life()); });
   });
-  link_->SetCompletion([this](registry::CallId call,
+  self_->SetCompletion([this](registry::CallId call,
                               const registry::CallResult& result) {
     context_->trail->writes().OnResponse(context_->scheduler->now(), result);
     context_->ShowResult(process_, std::to_string(call.value()),
                          ToString(registry::ErrorOf(result)));
     calls_.extract(call).mapped()(result);
   });
-  turns_.Request();
+  self_.Wake();
 }
 
 void RequestProgram::Call(registry::CallBody body, Done done) {
@@ -75,20 +71,14 @@ void RequestProgram::Call(registry::CallBody body, Done done) {
                        raft::Describe(body));
   }
   unsent_[last_call_] = std::move(body);
-  turns_.Request();
-}
-
-void RequestProgram::OnNetworkInput(NetworkInput input) {
-  if (!up()) return;
-  inbox_.push_back(std::move(input));
-  turns_.Request();
+  self_.Wake();
 }
 
 void RequestProgram::OnEvent(const SimEvent& event) {
   if (event.kind == SimEvent::Kind::kRestart) {
-    if (event.arg == life_) Restart();
+    if (self_.MustRestart(event)) Restart();
   } else if (event.kind != SimEvent::Kind::kClient) {
-    if (turns_.OnEvent(event)) RunTurn();
+    if (self_.TakesTurn(event)) RunTurn();
   } else if (!rests_) {
     Draws draws(context_->seed, Stream::kOperation, process_, ++steps_);
     context_->scheduler->After(
@@ -100,39 +90,30 @@ void RequestProgram::OnEvent(const SimEvent& event) {
 }
 
 void RequestProgram::RunTurn() {
-  link_->OnTime(turns_.Read());
-  for (const NetworkInput& input : std::exchange(inbox_, {})) {
-    Dispatch(input, link_.get());
-  }
+  self_.BeginTurn();
   for (auto& [call, body] : std::exchange(unsent_, {})) {
-    link_->Call(call, std::move(body));
+    self_->Call(call, std::move(body));
   }
-  link_->OnTurnEnd();
-  turns_.SetDeadline(link_->NextDeadline());
+  self_.EndTurn();
 }
 
 void RequestProgram::Rest() {
   rests_ = true;
-  up() ? turns_.Resume() : Restart();
+  up() ? self_.turns().Resume() : Restart();
 }
 
 void RequestProgram::Crash(bool power, int64_t down_us) {
   if (!up()) return;
-  power ? context_->network->PowerOff(process_)
-        : context_->network->KillProcess(process_);
-  link_.reset();
-  inbox_.clear();
+  self_.Die(power ? Death::kPowerLoss : Death::kKillCleanly);
   unsent_.clear();
   calls_.clear();
-  turns_.Die();
-  context_->scheduler->After(down_us,
-                             {SimEvent::Kind::kRestart, process_, life_});
+  self_.RestartAfter(down_us);
   ReportFate(power ? ProgramFate::kLostPower : ProgramFate::kKilled, down_us);
 }
 
 void RequestProgram::Pause(int64_t length_us) {
   if (!up()) return;
-  turns_.Pause(context_->scheduler->now() + length_us);
+  self_.Pause(length_us);
   ReportFate(ProgramFate::kPaused, length_us);
 }
 

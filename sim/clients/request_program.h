@@ -12,7 +12,6 @@
 #include "registry/client/client_link.h"
 #include "sim/clients/simulated_client.h"
 #include "sim/world/random.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -29,15 +28,17 @@ class RequestProgram : public EmbeddingProgram {
   void Call(registry::CallBody body, Done done);
   bool idle() const { return up() && calls_.empty(); }
   // Only while the program is up.
-  registry::SessionId session() const { return link_->client().session(); }
+  registry::SessionId session() const { return self_->client().session(); }
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   void Rest() override;
   void Crash(bool power, int64_t down_us) override;
   void Pause(int64_t length_us) override;
-  bool up() const override { return link_ != nullptr; }
+  bool up() const override { return self_.up(); }
   void Restart() override;
 
  private:
@@ -48,13 +49,10 @@ class RequestProgram : public EmbeddingProgram {
   const raft::Duration lease_;
   const std::function<void(Draws*)> act_;
   const bool open_session_;
-  Turns turns_;
-  std::unique_ptr<registry::ClientLink> link_;
-  std::vector<NetworkInput> inbox_;
+  SimulatedProcess<registry::ClientLink> self_;
   std::map<registry::CallId, registry::CallBody> unsent_;
   std::map<registry::CallId, Done> calls_;
   registry::CallId last_call_;
-  uint64_t life_ = 0;
   uint64_t steps_ = 0;
   bool rests_ = false;
 };

@@ -18,7 +18,7 @@
 #include "sim/scenario/distance.h"
 #include "sim/scenario/steps.h"
 #include "sim/world/scheduler.h"
-#include "sim/world/sim_network.h"
+#include "sim/world/simulated_process.h"
 
 namespace raregistry::sim {
 

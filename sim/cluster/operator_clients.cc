@@ -9,7 +9,7 @@
 #include "registry/protocol/backup.h"
 #include "registry/protocol/members.h"
 #include "sim/cluster/addresses.h"
-#include "sim/world/turns.h"
+#include "sim/world/simulated_process.h"
 
 namespace raregistry::sim {
 namespace {
@@ -38,9 +38,7 @@ struct OperatorClients::Client {
     OnRefusal refused;
   };
 
-  Turns turns;
-  std::unique_ptr<registry::ClientLink> link;
-  std::vector<NetworkInput> inbox;
+  SimulatedProcess<registry::ClientLink> self;
   registry::CallId last_call;
   std::map<registry::CallId, registry::CallBody> unsent;
   std::map<registry::CallId, Done> calls;
@@ -109,7 +107,7 @@ void OperatorClients::Request(const Reconfigure& request,
 void OperatorClients::Request(const CompactLog& request,
                               const OnRefusal& refused) {
   const uint32_t node = Resolve(request.victim);
-  const raft::Time deadline = ClientOf(node).turns.Read() + kOperatorPatience;
+  const raft::Time deadline = ClientOf(node).self.now() + kOperatorPatience;
   Call(node, registry::ReadOperation(registry::Backup{}),
        [this, node, deadline, refused](const registry::CallResult& result) {
          const auto* reply = std::get_if<registry::ReadReply>(&result);
@@ -132,7 +130,7 @@ void OperatorClients::FinishCompactions(uint32_t node) {
            });
       return true;
     }
-    if (client.turns.Read() < one.deadline) return false;
+    if (client.self.now() < one.deadline) return false;
     one.refused("the node kept its log, because no write followed in time");
     return true;
   });
@@ -157,8 +155,8 @@ OperatorClients::Client& OperatorClients::ClientOf(uint32_t node) {
   std::unique_ptr<Client>& client = clients_[node];
   if (client != nullptr) return *client;
   const Process process = first_ + node;
-  client = std::make_unique<Client>(
-      Client{Turns(seed_, process, scheduler_, NodeClock(Instant(), 0, 0))});
+  client =
+      std::make_unique<Client>(Client{{seed_, process, scheduler_, network_}});
   registry::ClientOptions options;
   options.endpoints = {ClientAddress(node)};
   options.open_session = false;
@@ -166,11 +164,8 @@ OperatorClients::Client& OperatorClients::ClientOf(uint32_t node) {
   options.deadline = options.attempt_timeout = kOperatorPatience;
   options.backoff_max = raft::Millis(50);
   options.seed = raft::Mix(seed_, process);
-  client->turns.NewLife();
-  network_->StartProcess(process);
-  client->link = std::make_unique<registry::ClientLink>(
-      options, network_->transport(process), client->turns.Read());
-  client->link->SetCompletion(
+  client->self.Begin(options);
+  client->self->SetCompletion(
       [calls = &client->calls](registry::CallId call,
                                const registry::CallResult& result) {
         calls->extract(call).mapped()(result);
@@ -182,33 +177,25 @@ void OperatorClients::Call(uint32_t node, registry::CallBody body, Done done) {
   Client& client = ClientOf(node);
   client.calls[++client.last_call] = std::move(done);
   client.unsent[client.last_call] = std::move(body);
-  client.turns.Request();
+  client.self.Wake();
 }
 
 void OperatorClients::OnNetworkInput(Process process, NetworkInput input) {
-  Client& client = ClientOf(process - first_);
-  client.inbox.push_back(std::move(input));
-  client.turns.Request();
+  ClientOf(process - first_).self.OnNetworkInput(std::move(input));
 }
 
 void OperatorClients::OnEvent(const SimEvent& event) {
   Client& client = ClientOf(event.who - first_);
-  if (!client.turns.OnEvent(event)) return;
-  registry::ClientLink& link = *client.link;
-  link.OnTime(client.turns.Read());
-  for (const NetworkInput& input : std::exchange(client.inbox, {})) {
-    Dispatch(input, &link);
-  }
+  if (!client.self.TakesTurn(event)) return;
+  client.self.BeginTurn();
   for (auto& [call, body] : std::exchange(client.unsent, {})) {
-    link.Call(call, std::move(body));
+    client.self->Call(call, std::move(body));
   }
-  link.OnTurnEnd();
+  client.self->OnTurnEnd();
   FinishCompactions(event.who - first_);
-  client.turns.SetDeadline(
-      client.compactions.empty()
-          ? link.NextDeadline()
-          : std::min(link.NextDeadline(),
-                     client.turns.Read() + kCompactionPoll));
+  client.self.Sleep(client.compactions.empty()
+                        ? raft::Time::Never()
+                        : client.self.now() + kCompactionPoll);
 }
 
 }  // namespace raregistry::sim

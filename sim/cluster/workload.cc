@@ -75,13 +75,10 @@ Workload::Workload(const WorkloadOptions& options,
   }
   for (uint32_t i = 0; i < options_.clients; ++i) {
     const Process process = options_.first_process + i;
-    Draws draws(options_.seed, Stream::kClock, process);
-    const int64_t offset = draws.Between(0, 1'000'000'000);
-    const int64_t rate = draws.Between(-kClockRateMaxPpm, kClockRateMaxPpm);
-    clients_.push_back(
-        std::make_unique<Client>(Turns(options_.seed, process, scheduler_,
-                                       NodeClock(Instant(), offset, rate))));
-    clients_.back()->rate_ppm = rate;
+    const NodeClock clock = DrawProcessClock(options_.seed, process);
+    clients_.push_back(std::make_unique<Client>(SimulatedProcess<ClientLink>(
+        options_.seed, process, scheduler_, network_, clock)));
+    clients_.back()->rate_ppm = clock.rate_ppm();
   }
 }
 
@@ -100,17 +97,17 @@ void Workload::Start() {
 // A life of a client begins.
 void Workload::Begin(uint32_t client) {
   Client& born = at(client);
-  CHECK(born.link == nullptr);
-  ++born.life;
+  CHECK(!born.self.up());
+  born.self.Boot();
   born.has_written = false;
   born.served_at = scheduler_->now();
   const Process process = options_.first_process + client;
-  Draws draws(options_.seed, Stream::kClient, client, born.life);
+  Draws draws(options_.seed, Stream::kClient, client, born.self.life());
   registry::ClientOptions options;
   options.learn_members = false;  // the endpoints are all there can be
   options.endpoints = options_.endpoints;
-  options.nonce =
-      "client-" + std::to_string(client) + "-life-" + std::to_string(born.life);
+  options.nonce = "client-" + std::to_string(client) + "-life-" +
+                  std::to_string(born.self.life());
   const bool permanent = draws.Chance(250'000);
   const int64_t own_ttl_ms = draws.Between(600, 4'000);
   const int64_t ttl_ms = common_ttl_ms_.value_or(own_ttl_ms);
@@ -125,28 +122,26 @@ void Workload::Begin(uint32_t client) {
   options_.distance.Adapt(&options);
   born.belief = LeaseBelief(options.session_ttl);
   options.seed = draws.Next();
-  born.turns.NewLife();
-  network_->StartProcess(process);
   if (options_.accounts) {
-    std::string secret = SecretOfClient(options_.seed, client, born.life);
+    std::string secret =
+        SecretOfClient(options_.seed, client, born.self.life());
     born.caller = CallerWith(secret);
     network_->SetSecret(process, std::move(secret));
   }
-  born.link = std::make_unique<ClientLink>(
-      options, network_->transport(process), born.turns.Read());
-  born.link->SetObserver(
+  born.self.Connect(options);
+  born.self->SetObserver(
       [this, client](const registry::ClientEvent& event,
                      const registry::ClientEffects& effects) {
         Observe(client, event, effects);
       });
-  born.link->SetCompletion(
+  born.self->SetCompletion(
       [this, client](registry::CallId call, const CallResult& result) {
         OnDone(client, call, result);
       });
-  born.link->SetSessionOpened(
+  born.self->SetSessionOpened(
       [this](registry::SessionId) { ++effects_.sessions_opened; });
   const bool reopens = options.reopen;
-  born.link->SetSessionLost([this, client, reopens](registry::SessionId) {
+  born.self->SetSessionLost([this, client, reopens](registry::SessionId) {
     ++effects_.sessions_lost;
     if (!reopens) at(client).rebirth = true;
   });
@@ -161,7 +156,7 @@ void Workload::Begin(uint32_t client) {
     ++effects_.asked_by_two_sessions;
     Issue(client, std::move(body));
   }
-  born.turns.Request();
+  born.self.Wake();
 }
 
 void Workload::ScheduleNext() {
@@ -173,10 +168,7 @@ void Workload::ScheduleNext() {
 }
 
 void Workload::OnNetworkInput(Process process, NetworkInput input) {
-  Client& told = at(process - options_.first_process);
-  if (told.link == nullptr) return;
-  told.inbox.push_back(std::move(input));
-  told.turns.Request();
+  at(process - options_.first_process).self.OnNetworkInput(std::move(input));
 }
 
 void Workload::OnEvent(const SimEvent& event) {
@@ -185,15 +177,15 @@ void Workload::OnEvent(const SimEvent& event) {
   switch (event.kind) {
     case SimEvent::Kind::kTurn:
     case SimEvent::Kind::kWake:
-      if (active.turns.OnEvent(event)) RunTurn(client);
+      if (active.self.TakesTurn(event)) RunTurn(client);
       return;
     case SimEvent::Kind::kRestart:
-      if (active.link == nullptr && active.restart == event.arg) Begin(client);
+      if (!active.self.up() && active.restart == event.arg) Begin(client);
       return;
     case SimEvent::Kind::kClient:
-      if (active.link != nullptr) {
+      if (active.self.up()) {
         active.due.push_back(&operations_[next_operation_]);
-        active.turns.Request();
+        active.self.Wake();
       }
       ++next_operation_;
       return ScheduleNext();
@@ -204,13 +196,7 @@ void Workload::OnEvent(const SimEvent& event) {
 
 void Workload::RunTurn(uint32_t client) {
   Client& running = at(client);
-  std::vector<NetworkInput>& inbox = running.reading;
-  inbox.clear();
-  inbox.swap(running.inbox);
-  running.link->OnTime(running.turns.Read());
-  for (const NetworkInput& input : inbox) {
-    Dispatch(input, running.link.get());
-  }
+  running.self.BeginTurn();
   for (const TimedOperation* due : std::exchange(running.due, {})) {
     std::optional<size_t> position;
     if (due != &running.probe) position = due - operations_.data();
@@ -226,7 +212,7 @@ void Workload::RunTurn(uint32_t client) {
           true);
   }
   GoOnWatching(client);
-  running.link->OnTurnEnd();
+  running.self->OnTurnEnd();
   if (running.rebirth && running.pending.empty()) {
     Die(client, false);
     scheduler_->After(
@@ -234,11 +220,10 @@ void Workload::RunTurn(uint32_t client) {
                      ++running.restart});
     return;
   }
-  raft::Time deadline = running.link->NextDeadline();
-  if (running.watching.has_value() && running.watching->next_at.has_value()) {
-    deadline = std::min(deadline, *running.watching->next_at);
-  }
-  running.turns.SetDeadline(deadline);
+  running.self.Sleep(
+      running.watching.has_value()
+          ? running.watching->next_at.value_or(raft::Time::Never())
+          : raft::Time::Never());
 }
 
 // ------------------------------------------------------------------- calls
@@ -270,7 +255,7 @@ void Workload::Issue(uint32_t client, CallBody body, bool progress,
       created_.insert(create->registry);
     }
     pending.number = pending.in_history
-                         ? recorder_.Called(client * 1000 + caller.life,
+                         ? recorder_.Called(client * 1000 + caller.self.life(),
                                             *std::move(operation), NowNs())
                          : ++calls_outside_;
     order_.Called(*pending.number);
@@ -279,16 +264,16 @@ void Workload::Issue(uint32_t client, CallBody body, bool progress,
   ++effects_.operations;
   progress_asked_ += progress;
   std::optional<raft::Time> deadline;
-  if (progress) deadline = caller.turns.Read() + options_.progress_deadline;
-  caller.link->Call(call, std::move(body), deadline);
+  if (progress) deadline = caller.self.now() + options_.progress_deadline;
+  caller.self->Call(call, std::move(body), deadline);
 }
 
 void Workload::Observe(uint32_t client, const registry::ClientEvent& event,
                        const registry::ClientEffects& effects) {
   trail_->OnStep(scheduler_->now(), options_.first_process + client, event,
                  effects, [this, client] {
-                   return "life " + std::to_string(at(client).life) + ", " +
-                          std::to_string(at(client).pending.size()) +
+                   return "life " + std::to_string(at(client).self.life()) +
+                          ", " + std::to_string(at(client).pending.size()) +
                           " calls on their way";
                  });
   for (const registry::ClientEffect& effect : effects) {
@@ -300,7 +285,7 @@ void Workload::Observe(uint32_t client, const registry::ClientEvent& event,
     }
   }
   LeaseBelief& belief = at(client).belief;
-  const raft::Time until = at(client).link->client().session_valid_until();
+  const raft::Time until = at(client).self->client().session_valid_until();
   if (belief.ReliesOnLease(until)) violations_->Judged("lease_belief");
   const std::string wrong = belief.OnStep(event, effects, until);
   if (wrong.empty()) return;
@@ -372,8 +357,8 @@ void Workload::OnDone(uint32_t client, registry::CallId call,
   //   client: EndSession, sent; Register, sent; the link is lost
   //   client: both again; the session ends; Register: session_expired
   const bool session_over =
-      pending.sent.has_value() && caller.link != nullptr &&
-      caller.link->client().session() != pending.sent->session;
+      pending.sent.has_value() && caller.self.up() &&
+      caller.self->client().session() != pending.sent->session;
   Judge(client, pending, result, session_over);
   if (const auto* read = std::get_if<ReadReply>(&result)) {
     caller.newest = std::max(caller.newest, read->revision);
@@ -392,15 +377,14 @@ void Workload::OnDone(uint32_t client, registry::CallId call,
     }
     // A session of `anonymous` is for everybody; that of an account is not.
     if (options_.accounts && reply->error == Error::kAlreadyRegistered &&
-        reply->revision.value() % kStrangersRenew == 0 &&
-        caller.link != nullptr) {
+        reply->revision.value() % kStrangersRenew == 0 && caller.self.up()) {
       const registry::SessionId holder = reply->current->pid.session;
       if (!order_.model().MayRenewAt({}, holder, order_.acknowledged())) {
         Issue(client, registry::KeepAliveRequest{.session = holder});
       }
     }
     // As a member does for a client of its HTTP port.
-    if (reply->session != registry::SessionId() && caller.link != nullptr) {
+    if (reply->session != registry::SessionId() && caller.self.up()) {
       Issue(client, registry::KeepAliveRequest{.session = reply->session});
     }
   }
@@ -410,8 +394,7 @@ void Workload::OnDone(uint32_t client, registry::CallId call,
 
 void Workload::Die(uint32_t client, bool power) {
   Client& dying = at(client);
-  const Process process = options_.first_process + client;
-  power ? network_->PowerOff(process) : network_->KillProcess(process);
+  dying.self.Die(power ? Death::kPowerLoss : Death::kKillCleanly);
   for (const auto& [call, pending] : dying.pending) {
     if (!pending.number.has_value()) continue;
     if (std::holds_alternative<Operation>(pending.body)) {
@@ -422,8 +405,6 @@ void Workload::Die(uint32_t client, bool power) {
     order_.Abandoned(*pending.number);
   }
   dying.pending.clear();
-  dying.link.reset();
-  dying.inbox.clear();
   dying.seen.clear();
   dying.newest = {};
   dying.watching.reset();
@@ -431,7 +412,6 @@ void Workload::Die(uint32_t client, bool power) {
   dying.due.clear();
   dying.progress_due = false;
   dying.rebirth = false;
-  dying.turns.Die();
 }
 
 // A caller that keeps its own list asks for these again when it is back. Its
@@ -454,9 +434,9 @@ std::vector<CallBody> Workload::SentUnanswered(uint32_t client) const {
 void Workload::Crash(uint32_t client, int64_t down_us) {
   client %= clients();
   Client& dying = at(client);
-  if (dying.link == nullptr) return;
+  if (!dying.self.up()) return;
   ++effects_.client_crashes;
-  Draws draws(options_.seed, Stream::kClient, client, dying.life, 1);
+  Draws draws(options_.seed, Stream::kClient, client, dying.self.life(), 1);
   const bool power = draws.Chance(500'000);
   if (draws.Chance(500'000)) dying.again = SentUnanswered(client);
   Die(client, power);
@@ -466,17 +446,15 @@ void Workload::Crash(uint32_t client, int64_t down_us) {
 }
 
 void Workload::Pause(uint32_t client, int64_t length_us) {
-  client %= clients();
-  if (at(client).link == nullptr) return;
-  at(client).turns.Pause(scheduler_->now() + length_us);
+  at(client % clients()).self.Pause(length_us);
 }
 
 void Workload::SetClock(uint32_t client, int64_t ahead_us, int64_t rate_ppm) {
   Client& changed = at(client % clients());
-  NodeClock& clock = changed.turns.clock();
+  NodeClock& clock = changed.self.turns().clock();
   if (ahead_us > 0) clock.Jump(scheduler_->now(), ahead_us);
   clock.SetRate(scheduler_->now(), rate_ppm);
-  if (changed.link != nullptr) changed.turns.Request();
+  if (changed.self.up()) changed.self.Wake();
 }
 
 void Workload::ResetClock(uint32_t client) {
@@ -486,8 +464,8 @@ void Workload::ResetClock(uint32_t client) {
 void Workload::Heal() {
   for (uint32_t i = 0; i < clients(); ++i) {
     Client& client = at(i);
-    if (client.link != nullptr) {
-      client.turns.Resume();
+    if (client.self.up()) {
+      client.self.turns().Resume();
     } else {
       scheduler_->After(kRebirthUs,
                         {SimEvent::Kind::kRestart, options_.first_process + i,
@@ -502,9 +480,9 @@ void Workload::AskForProgress() {
   calm_since_ = scheduler_->now();
   progress_failure_.clear();
   for (uint32_t i = 0; i < clients(); ++i) {
-    if (at(i).link == nullptr) continue;
+    if (!at(i).self.up()) continue;
     at(i).progress_due = true;
-    at(i).turns.Request();
+    at(i).self.Wake();
   }
 }
 
@@ -521,13 +499,15 @@ std::string Workload::Unanswered() const {
 
 WorkloadEffects Workload::effects() const {
   WorkloadEffects sum = effects_;
-  for (const auto& client : clients_) sum.turns_late += client->turns.late();
+  for (const auto& client : clients_)
+    sum.turns_late += client->self.turns().late();
   return sum;
 }
 
 TimeEffects Workload::time_effects() const {
   TimeEffects sum;
-  for (const auto& client : clients_) sum += client->turns.time_effects();
+  for (const auto& client : clients_)
+    sum += client->self.turns().time_effects();
   return sum;
 }
 
@@ -539,13 +519,11 @@ std::vector<size_t> Workload::Unissued() const {
   return positions;
 }
 
-bool Workload::up(uint32_t client) const {
-  return clients_[client]->link != nullptr;
-}
+bool Workload::up(uint32_t client) const { return clients_[client]->self.up(); }
 
 bool Workload::AllAreDown() const {
   return std::ranges::all_of(
-      clients_, [](const auto& client) { return client->link == nullptr; });
+      clients_, [](const auto& client) { return !client->self.up(); });
 }
 
 size_t Workload::unfinished() const {

@@ -17,6 +17,7 @@
 #include "registry/client/view.h"
 #include "sim/checkers/lease_checkers.h"
 #include "sim/cluster/workload.h"
+#include "sim/world/simulated_process.h"
 
 namespace raregistry::sim {
 
@@ -42,14 +43,10 @@ struct Observing {
 inline constexpr uint64_t kStrangersRenew = 8;
 
 struct Workload::Client {
-  explicit Client(Turns client_turns) : turns(std::move(client_turns)) {}
+  explicit Client(SimulatedProcess<registry::ClientLink> process)
+      : self(std::move(process)) {}
 
-  Turns turns;
-  std::unique_ptr<registry::ClientLink> link;
-  std::vector<NetworkInput> inbox;
-  // Reused between turns to avoid allocations.
-  std::vector<NetworkInput> reading;
-  uint64_t life = 0;
+  SimulatedProcess<registry::ClientLink> self;
   registry::Caller caller;  // what members see of its secret
   uint64_t last_call = 0;
   std::vector<const TimedOperation*> due;  // to ask in the next turn

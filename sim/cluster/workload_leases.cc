@@ -34,7 +34,7 @@ void Workload::CheckClosed(registry::SessionId closed) {
   ++effects_.sessions_closed;
   for (size_t i = 0; i < clients_.size(); ++i) {
     const Client& client = *clients_[i];
-    if (client.link == nullptr || client.link->client().session() != closed) {
+    if (!client.self.up() || client.self->client().session() != closed) {
       continue;
     }
     violations_->Add(Violation::Kind::kSafety, "grace",
@@ -49,14 +49,13 @@ void Workload::CheckClosed(registry::SessionId closed) {
 void Workload::CheckLease(registry::SessionId expired, raft::Term term) {
   ++effects_.sessions_expired;
   for (const auto& client : clients_) {
-    if (client->link == nullptr ||
-        client->link->client().session() != expired) {
+    if (!client->self.up() || client->self->client().session() != expired) {
       continue;
     }
-    const raft::Time until = client->link->client().session_valid_until();
+    const raft::Time until = client->self->client().session_valid_until();
     const LeaseVerdict verdict = JudgeLeaseEnd(
-        {until, client->link->client().options().session_ttl,
-         client->turns.clock()},
+        {until, client->self->client().options().session_ttl,
+         client->self.turns().clock()},
         scheduler_->now(),
         lease_clocks_ ? lease_clocks_(expired, term) : NodeClock::kNeverBeyond);
     effects_.leases_not_judged += verdict == LeaseVerdict::kNotJudged;
@@ -70,7 +69,7 @@ void Workload::CheckLease(registry::SessionId expired, raft::Term term) {
     violations_->Add(
         Violation::Kind::kSafety, "lease",
         "session " + std::to_string(expired.value()) + " expires " +
-            std::to_string(until.micros() - client->turns.Read().micros()) +
+            std::to_string(until.micros() - client->self.now().micros()) +
             " us before its client stops to believe in it");
   }
 }

@@ -50,7 +50,7 @@ void Workload::DemandService(const Client& client, std::string_view checker,
                              const std::string& text) {
   if (IsOwedService(client, checker)) {
     violations_->Add(Violation::Kind::kLiveness, checker,
-                     client.link->client().options().nonce +
+                     client.self->client().options().nonce +
                          " reaches a healthy majority, but " + text);
   }
 }
@@ -64,7 +64,7 @@ void Workload::Exempt(uint32_t client) {
 
 void Workload::CheckService(uint32_t client) {
   Client& served = at(client);
-  if (served.link == nullptr) {
+  if (!served.self.up()) {
     return;
   }
   const Instant now = scheduler_->now();
@@ -73,7 +73,7 @@ void Workload::CheckService(uint32_t client) {
     violations_->Judged("writes_commit");
   }
   // CheckLease would report the expiry of this session.
-  const raft::Time valid_until = served.link->client().session_valid_until();
+  const raft::Time valid_until = served.self->client().session_valid_until();
   if (IsOwedService(served, "names_kept") &&
       served.belief.ReliesOnLease(valid_until)) {
     violations_->Judged("names_kept");
@@ -95,7 +95,7 @@ void Workload::CheckService(uint32_t client) {
     served.probe.body = registry::Operation(registry::Register{
         kUniqueRegistry, "probe-" + std::to_string(client), now.value()});
     served.due.push_back(&served.probe);
-    served.turns.Request();
+    served.self.Wake();
   }
 }
 

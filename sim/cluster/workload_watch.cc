@@ -70,13 +70,13 @@ void Workload::JudgeAge(const Pending& pending, const ReadReply& reply) {
 
 void Workload::BeginWatch(uint32_t client) {
   Client& watcher = at(client);
-  Draws draws(options_.seed, Stream::kClient, client, watcher.life, 2);
+  Draws draws(options_.seed, Stream::kClient, client, watcher.self.life(), 2);
   if (options_.watch > raft::Duration(0)) {
     watcher.watching =
         Observing{.view = registry::View(kUniqueRegistry, KeyRange(),
                                          raft::Millis(draws.Between(20, 100))),
                   .registry = kUniqueRegistry,
-                  .next_at = watcher.turns.Read()};
+                  .next_at = watcher.self.now()};
     return;
   }
   if (draws.Chance(300'000)) return;
@@ -93,13 +93,13 @@ void Workload::BeginWatch(uint32_t client) {
       Observing{.view = registry::View(registry, range, wait, page),
                 .registry = registry,
                 .range = range,
-                .next_at = watcher.turns.Read()};
+                .next_at = watcher.self.now()};
 }
 
 void Workload::GoOnWatching(uint32_t client) {
   Client& watcher = at(client);
   if (!watcher.watching.has_value() || !watcher.watching->next_at ||
-      *watcher.watching->next_at > watcher.turns.Read()) {
+      *watcher.watching->next_at > watcher.self.now()) {
     return;
   }
   Observing& watching = *watcher.watching;
@@ -107,7 +107,7 @@ void Workload::GoOnWatching(uint32_t client) {
   watching.call = registry::CallId(++watcher.last_call);
   watching.asked = watching.view.Next();
   watching.asked_at = scheduler_->now();
-  watcher.link->Call(*watching.call, watching.asked);
+  watcher.self->Call(*watching.call, watching.asked);
 }
 
 // Checks that no watch starves. For example, 50 clients watch while names
@@ -135,14 +135,14 @@ void Workload::OnWatched(uint32_t client, const registry::CallResult& result) {
   CheckWatchTime(client);
   const auto* reply = std::get_if<ReadReply>(&result);
   watching.next_at =
-      watcher.turns.Read() + raft::Millis(reply == nullptr ? kAgainMs : 0);
+      watcher.self.now() + raft::Millis(reply == nullptr ? kAgainMs : 0);
   if (reply == nullptr) return;
   Report(order_.OldReadReturned(
       WithPageOf(options_.page_items, watching.asked.operation),
       watching.asked.freshness, *reply, watcher.caller));
   watching.denied = reply->error == Error::kPermissionDenied;
   if (watching.denied) {  // retry until the permission is restored
-    watching.next_at = watcher.turns.Read() + raft::Millis(kDeniedMs);
+    watching.next_at = watcher.self.now() + raft::Millis(kDeniedMs);
     return;
   }
   ++effects_.watch_answers;
@@ -168,7 +168,7 @@ void Workload::OnWatched(uint32_t client, const registry::CallResult& result) {
 
 bool Workload::Watched(registry::Revision revision) const {
   return std::ranges::all_of(clients_, [revision](const auto& client) {
-    return client->link == nullptr || !client->watching.has_value() ||
+    return !client->self.up() || !client->watching.has_value() ||
            client->watching->denied || client->watching->shown >= revision;
   });
 }

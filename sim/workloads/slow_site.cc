@@ -49,16 +49,14 @@ class SiteProgram : public SimulatedClient {
       : context_(context),
         process_(process),
         site_(site),
-        turns_(context->seed, process, context->scheduler,
-               NodeClock(Instant(), 0, 0)) {}
+        self_(context->seed, process, context->scheduler, context->network) {}
 
   void Start() override {
     context_->scheduler->After(kSiteTickUs,
                                {SimEvent::Kind::kClient, process_});
   }
   void OnNetworkInput(NetworkInput input) override {
-    inbox_.push_back(std::move(input));
-    turns_.Request();
+    self_.OnNetworkInput(std::move(input));
   }
   void OnEvent(const SimEvent& event) override {
     if (event.kind == SimEvent::Kind::kClient) {
@@ -69,9 +67,9 @@ class SiteProgram : public SimulatedClient {
             site_->calls ? SIZE_MAX : 0);
       }
       const bool may_begin = serves() || !site_->calls || site_->server_ready;
-      if (link_ == nullptr && site_->catalog_ready && may_begin) Begin();
+      if (!self_.up() && site_->catalog_ready && may_begin) Begin();
       if (locked_) Check();
-    } else if (turns_.OnEvent(event)) {
+    } else if (self_.TakesTurn(event)) {
       RunTurn();
     }
   }
@@ -91,31 +89,25 @@ class SiteProgram : public SimulatedClient {
         {.endpoints = context_->endpoints,
          .nonce = "slow-site-program-" + std::to_string(process_),
          .seed = raft::Mix(context_->seed, process_)});
-    turns_.NewLife();
-    context_->network->StartProcess(process_);
+    self_.Begin(options, [this](const registry::ProgramEffect& effect) {
+      OnEffect(effect);
+    });
     if (!serves()) context_->network->MoveToSlowSite(process_);
-    link_ = std::make_unique<registry::ProgramLink>(
-        options, context_->network->transport(process_), turns_.Read(),
-        [this](const registry::ProgramEffect& effect) { OnEffect(effect); });
-    link_->SetObserver([this](const auto& event, const auto& effects) {
+    self_->SetObserver([this](const auto& event, const auto& effects) {
       RecordProgramStep(*context_, process_, /*life=*/1, event, effects);
     });
     Hold(/*bytes=*/0, /*lock=*/true);
-    turns_.Request();
+    self_.Wake();
   }
 
   void RunTurn() {
-    link_->OnTime(turns_.Read());
-    for (const NetworkInput& input : std::exchange(inbox_, {})) {
-      Dispatch(input, link_.get());
-    }
-    link_->OnTurnEnd();
-    turns_.SetDeadline(link_->NextDeadline());
+    self_.BeginTurn();
+    self_.EndTurn();
   }
 
   void Hold(int64_t bytes, bool lock) {
     ++asked_;
-    link_->Do(registry::HoldName{
+    self_->Do(registry::HoldName{
         .held = registry::HeldId(asked_),
         .registry = kSiteNames,
         .key = std::to_string(process_) + "/" + std::to_string(asked_),
@@ -126,19 +118,19 @@ class SiteProgram : public SimulatedClient {
   }
 
   void Call(int64_t bytes) {
-    link_->Do(registry::StartMessage{
+    self_->Do(registry::StartMessage{
         .message = registry::MessageId(++asked_),
         .registry = kSiteNames,
         .key = std::to_string(site_->server) + "/1",
         .text = std::string(bytes, 'c'),
-        .deadline = turns_.Read() + raft::Millis(4 * kSiteWriteMs)});
+        .deadline = self_.now() + raft::Millis(4 * kSiteWriteMs)});
   }
 
   // Half of the calls have a large request, and half have a large response.
   void FillLink() {
     if (!site_->calls) {
       view_due_ = context_->scheduler->now() + kSiteViewDueUs;
-      link_->Do(registry::WatchNames{registry::ViewId(1), kSiteCatalog});
+      self_->Do(registry::WatchNames{registry::ViewId(1), kSiteCatalog});
     }
     for (int64_t ms = 0; ms < kSiteWriteMs; ms += site_->value_ms) {
       site_->calls ? Call(1) : Hold(site_->value_bytes(), /*lock=*/false);
@@ -158,10 +150,10 @@ class SiteProgram : public SimulatedClient {
       site_->server_ready |= serves();
       if (!std::exchange(locked_, true) && !serves()) FillLink();
     } else if (std::holds_alternative<registry::Listen>(effect)) {
-      link_->Do(registry::Listening{.address = kSiteServer});
+      self_->Do(registry::Listening{.address = kSiteServer});
     } else if (const auto* run = std::get_if<registry::RunMessage>(&effect)) {
       const int64_t bytes = run->text.size() == 1 ? site_->value_bytes() : 1;
-      link_->Do(registry::MessageRun{.held = run->held,
+      self_->Do(registry::MessageRun{.held = run->held,
                                      .ticket = run->ticket,
                                      .text = std::string(bytes, 'r')});
     } else if (const auto* call = std::get_if<registry::MessageDone>(&effect)) {
@@ -173,10 +165,10 @@ class SiteProgram : public SimulatedClient {
 
   void Check() {
     constexpr size_t kLockSession = 1;
-    const registry::Client& client = link_->program().client();
+    const registry::Client& client = self_->program().client();
     context_->violations->Judged("slow_link_keeps_names");
     if (view_due_) context_->violations->Judged("slow_link_loads_views");
-    if (client.session_valid_until(kLockSession) <= turns_.Read()) {
+    if (client.session_valid_until(kLockSession) <= self_.now()) {
       Report("slow_link_keeps_names", "could not renew its lease in time");
     } else if (view_due_ && *view_due_ < context_->scheduler->now()) {
       Report("slow_link_loads_views", "has not loaded its view in time");
@@ -192,9 +184,7 @@ class SiteProgram : public SimulatedClient {
   ClientContext* const context_;
   const Process process_;
   SlowSite* const site_;
-  Turns turns_;
-  std::unique_ptr<registry::ProgramLink> link_;
-  std::vector<NetworkInput> inbox_;
+  SimulatedProcess<registry::ProgramLink> self_;
   bool locked_ = false;
   uint64_t asked_ = 0;
   uint64_t done_ = 0;

@@ -5,7 +5,6 @@
 #include <variant>
 
 #include "sim/clients/program_steps.h"
-#include "sim/clients/unread.h"
 #include "sim/workloads/actors/application.h"
 
 namespace raregistry::sim {
@@ -23,16 +22,11 @@ HostingProgram::HostingProgram(HostingContext* context, Process process)
     : context_(context),
       world_(context->world),
       process_(process),
-      turns_(world_->seed, process, world_->scheduler,
-             NodeClock(Instant(), 0, 0)) {
-  Draws draws(world_->seed, Stream::kClock, process);
-  const int64_t offset_us = draws.Between(0, 1'000'000'000);
-  turns_.clock() = NodeClock(
-      Instant(), offset_us, draws.Between(-kClockRateMaxPpm, kClockRateMaxPpm));
-}
+      self_(world_->seed, process, world_->scheduler, world_->network,
+            DrawProcessClock(world_->seed, process)) {}
 
 std::string HostingProgram::Name() const {
-  return InstanceName(process_, life_);
+  return InstanceName(process_, self_.life());
 }
 
 std::string HostingProgram::Address() const {
@@ -42,16 +36,14 @@ std::string HostingProgram::Address() const {
 void HostingProgram::Start() {
   world_->network->Listen(process_, registry::Listener::kClient, Address());
   Draws draws(world_->seed, Stream::kClient, process_);
-  world_->scheduler->After(draws.Between(0, 200'000),
-                           {SimEvent::Kind::kRestart, process_, life_});
+  self_.RestartAfter(draws.Between(0, 200'000));
   world_->scheduler->After(kMeanActionGapUs,
                            {SimEvent::Kind::kClient, process_});
 }
 
 void HostingProgram::Begin() {
-  Draws draws(world_->seed, Stream::kClient, process_, ++life_);
-  turns_.NewLife();
-  world_->network->StartProcess(process_);
+  self_.Boot();
+  Draws draws(world_->seed, Stream::kClient, process_, self_.life());
   if (process_ + 1U ==
           context_->options.first_program + context_->options.programs &&
       context_->FindAccount(kRevocableAccount).has_value()) {
@@ -64,40 +56,34 @@ void HostingProgram::Begin() {
   registry::ProgramOptions options = DrawOptions(&draws);
   options.actors.poll_timeout =
       raft::Duration(2 * options.actors.save_timeout.value());
-  run_.link = std::make_unique<registry::ProgramLink>(
-      options, world_->network->transport(process_), turns_.Read(),
-      [this](registry::ProgramEffect effect) { OnEffect(std::move(effect)); });
+  self_.Connect(options, [this](registry::ProgramEffect effect) {
+    OnEffect(std::move(effect));
+  });
   if (!context_->options.own_calls || (options.client.seed >> 20) % 2 == 0) {
-    run_.link->KeepOwnCallsOnSocket();
+    self_->KeepOwnCallsOnSocket();
   }
   if (context_->options.subscriptions) {
     run_.subscribers =
-        std::make_unique<Subscribers>(context_, run_.link.get(), options);
+        std::make_unique<Subscribers>(context_, self_.link(), options);
   }
-  run_.link->SetObserver([this](const auto& event, const auto& effects) {
+  self_->SetObserver([this](const auto& event, const auto& effects) {
     Observe(event, effects);
   });
   run_.threads = std::make_unique<HandlerThreads>(
       context_, draws, [this](uint64_t key, raft::Time deadline) -> uint64_t {
         if (run_.exit_by.has_value()) return 0;
         ++nested_calls_;
-        return Call(kDurableType, key, kAppend, deadline - turns_.Read());
+        return Call(kDurableType, key, kAppend, deadline - self_.now());
       });
   if (rests_) run_.threads->Rest();
-  turns_.Request();
-}
-
-void HostingProgram::OnNetworkInput(NetworkInput input) {
-  if (!up()) return;
-  run_.inbox.push_back(std::move(input));
-  turns_.Request();
+  self_.Wake();
 }
 
 void HostingProgram::OnEvent(const SimEvent& event) {
   if (event.kind == SimEvent::Kind::kRestart) {
-    if (!up() && event.arg == life_) Begin();
+    if (self_.MustRestart(event)) Begin();
   } else if (event.kind != SimEvent::Kind::kClient) {
-    if (turns_.OnEvent(event)) RunTurn();
+    if (self_.TakesTurn(event)) RunTurn();
   } else if (!rests_) {
     Draws draws(world_->seed, Stream::kOperation, process_, ++actions_);
     world_->scheduler->After(draws.Exponential(kMeanActionGapUs) + 1, event);
@@ -106,18 +92,14 @@ void HostingProgram::OnEvent(const SimEvent& event) {
     }
     run_.action_due = true;
     run_.step = actions_;
-    turns_.Request();
+    self_.Wake();
     run_.turns_until_fault = 1 + draws.Below(5);
   }
 }
 
 void HostingProgram::RunTurn() {
-  const raft::Time now = turns_.Read();
-  registry::ProgramLink* const link = run_.link.get();
-  link->OnTime(now);
-  for (const NetworkInput& input : std::exchange(run_.inbox, {})) {
-    Dispatch(input, link);
-  }
+  const raft::Time now = self_.now();
+  self_.BeginTurn();
   if (std::exchange(run_.action_due, false) && !run_.exit_by.has_value()) Act();
   if (std::exchange(run_.unsubscribe_due, false)) {
     run_.subscribers->UnsubscribeAll();
@@ -132,25 +114,24 @@ void HostingProgram::RunTurn() {
   }
   for (registry::StartMessage& call : std::exchange(run_.to_relay, {})) {
     call.deadline = now + raft::Millis(10'000);  // It can outlast a recovery.
-    if (!run_.exit_by.has_value()) link->Do(std::move(call));
+    if (!run_.exit_by.has_value()) self_->Do(std::move(call));
   }
-  run_.threads->Work(now, link);
+  run_.threads->Work(now, self_.link());
   if (run_.threads->crashed()) {
     world_->Narrate(process_, "is crashed by a message");
     return Crash(/*power=*/false, /*down_us=*/50'000);
   }
   if (!run_.exit_by.has_value()) UpdateHosts();
-  link->OnTurnEnd();
-  if (link->ended()) {
+  self_->OnTurnEnd();
+  if (self_->ended()) {
     if (!run_.deadlines.empty()) Late("exits with a call that has no result");
     ++counts_.exits;
-    Die(/*down_us=*/1'000);
-    world_->network->KillProcess(process_);
+    self_.Disconnect();  // After an orderly exit, its connections are closed.
+    Die(Death::kKillCleanly, /*down_us=*/1'000);
     return ReportFate(ProgramFate::kEnded, 0);
   }
   CheckDeadlines(now);
-  turns_.SetDeadline(
-      std::min(link->NextDeadline(), run_.threads->NextDeadline()));
+  self_.Sleep(run_.threads->NextDeadline());
   if (run_.turns_until_fault > 0 && --run_.turns_until_fault == 0 && !rests_) {
     InjectFault();
   }
@@ -168,7 +149,7 @@ void HostingProgram::CheckDeadlines(raft::Time now) {
 
 void HostingProgram::Observe(const registry::ProgramEvent& event,
                              const registry::ProgramEffects& effects) {
-  RecordProgramStep(*world_, process_, life_, event, effects);
+  RecordProgramStep(*world_, process_, self_.life(), event, effects);
   if (context_->options.messages) CountLeaderChecks(event, effects);
   if (run_.subscribers != nullptr) run_.subscribers->Observe(event, effects);
   if (const auto* received = std::get_if<registry::ResponseReceived>(&event)) {
@@ -207,7 +188,7 @@ void HostingProgram::CountLeaderChecks(
     if (open != nullptr && open->probe) run_.probes.insert(open->link);
     if ((open != nullptr && open->probe) ||
         (send != nullptr && run_.probes.contains(send->link))) {
-      run_.probed_at = turns_.Read();
+      run_.probed_at = self_.now();
     }
     const auto* close = std::get_if<registry::CloseLink>(&effect);
     if (close == nullptr) continue;
@@ -225,14 +206,14 @@ void HostingProgram::CountLeaderChecks(
 void HostingProgram::OnEffect(registry::ProgramEffect effect) {
   if (auto* batch = std::get_if<registry::RunBatch>(&effect)) {
     CheckFounding(*batch);
-    run_.threads->Add(std::move(*batch), turns_.Read());
+    run_.threads->Add(std::move(*batch), self_.now());
   } else if (auto* stop = std::get_if<registry::RunStop>(&effect)) {
-    run_.threads->Add(std::move(*stop), turns_.Read());
+    run_.threads->Add(std::move(*stop), self_.now());
   } else if (const auto* recall = std::get_if<registry::RecallBatch>(&effect)) {
-    run_.threads->Recall(recall->activation, run_.link.get());
+    run_.threads->Recall(recall->activation, self_.link());
   } else if (const auto* inspect =
                  std::get_if<registry::InspectHandlers>(&effect)) {
-    run_.link->Do(run_.threads->Inspect(inspect->host));
+    self_->Do(run_.threads->Inspect(inspect->host));
   } else if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
     OnDone(*done);
   } else if (const auto* saved =
@@ -251,8 +232,8 @@ void HostingProgram::OnEffect(registry::ProgramEffect effect) {
   } else if (std::holds_alternative<registry::NameLost>(effect)) {
     run_.lock.reset();
   } else if (std::holds_alternative<registry::Listen>(effect)) {
-    run_.link->Do(registry::Listening{
-        .address = run_.unreachable ? kRefusingAddress : Address()});
+    self_->Do(registry::Listening{.address = run_.unreachable ? kRefusingAddress
+                                                              : Address()});
   } else if (std::holds_alternative<registry::ProgramLeaves>(effect)) {
     run_.leaves = true;
   }
@@ -262,7 +243,7 @@ void HostingProgram::Relay(registry::StartMessage call, Relayed done) {
   call.message = registry::MessageId(kFirstRelayed + ++run_.last_id);
   run_.relayed[call.message] = std::move(done);
   run_.to_relay.push_back(std::move(call));
-  turns_.Request();
+  self_.Wake();
 }
 
 void HostingProgram::OnDone(const registry::MessageDone& done) {
@@ -271,14 +252,14 @@ void HostingProgram::OnDone(const registry::MessageDone& done) {
   }
   const uint64_t call = done.message.value();
   if (run_.deadlines.erase(call) == 0) Late("gets a second result");
-  run_.threads->OnResult(call, turns_.Read());
+  run_.threads->OnResult(call, self_.now());
   OnResult(call, done.error, done.text);
 }
 
 // The batch may still belong to an activation in the lost cluster.
 void HostingProgram::CheckFounding(const registry::RunBatch& batch) const {
   if (!world_->state().HasSession(batch.process.session)) return;
-  const raft::FoundingId own = run_.link->program().client().founding();
+  const raft::FoundingId own = self_->program().client().founding();
   for (const registry::ActorRequest& request : batch.requests) {
     if (std::min(request.founding, own) == raft::FoundingId()) continue;
     world_->violations->Judged("same_founding");
@@ -315,46 +296,39 @@ void HostingProgram::Late(const std::string& text) {
 void HostingProgram::Crash(bool power, int64_t down_us) {
   if (!up()) return;
   ++counts_.kills;
-  if (power) {
-    world_->network->PowerOff(process_);
-  } else {
-    KillWithInbox(world_->network, process_, run_.inbox);
-  }
-  Die(down_us);
+  Die(power ? Death::kPowerLoss : Death::kKill, down_us);
   ReportFate(power ? ProgramFate::kLostPower : ProgramFate::kKilled, down_us);
 }
 
-void HostingProgram::Die(int64_t down_us) {
+void HostingProgram::Die(Death death, int64_t down_us) {
+  self_.Die(death);
   context_->hosts.OnExited(Name());
   const auto relayed = std::move(run_.relayed);
   run_ = Run();
   for (const auto& [id, done] : relayed) {
     done(registry::Error::kOutcomeUnknown, "");
   }
-  turns_.Die();
-  world_->scheduler->After(down_us,
-                           {SimEvent::Kind::kRestart, process_, life_});
+  self_.RestartAfter(down_us);
 }
 
 void HostingProgram::Pause(int64_t length_us) {
   if (!up()) return;
-  turns_.Pause(world_->scheduler->now() + length_us);
+  self_.Pause(length_us);
   ReportFate(ProgramFate::kPaused, length_us);
 }
 
 void HostingProgram::Rest() {
   rests_ = true;
-  turns_.clock().SetRate(world_->scheduler->now(), 0);
+  self_.turns().clock().SetRate(world_->scheduler->now(), 0);
   if (run_.unreachable) Crash(/*power=*/false, /*down_us=*/1);
   if (!up()) {
-    return world_->scheduler->After(
-        1, {SimEvent::Kind::kRestart, process_, life_});
+    return self_.RestartAfter(1);
   }
   run_.action_due = false;
   run_.threads->Rest();
   for (Host& host : run_.hosts) host.wanted = true;
-  turns_.Resume();
-  turns_.Request();
+  self_.turns().Resume();
+  self_.Wake();
 }
 
 // A restore can remove the program's account.
@@ -369,12 +343,12 @@ void HostingProgram::OnRecovery() {
 void HostingProgram::Probe(const char* method) {
   run_.failure.clear();
   run_.probe_due = method;
-  turns_.Request();
+  self_.Wake();
 }
 
 void HostingProgram::SetDrained(bool drained) {
   run_.hosts[0].wanted = !drained;
-  turns_.Request();
+  self_.Wake();
 }
 
 std::string HostingProgram::WhyBehind() const {
@@ -384,12 +358,12 @@ std::string HostingProgram::WhyBehind() const {
 void HostingProgram::UnsubscribeAll() {
   if (run_.subscribers == nullptr) return;
   run_.unsubscribe_due = true;
-  turns_.Request();
+  self_.Wake();
 }
 
 bool HostingProgram::HasSubscriptionState() const {
   if (run_.subscribers == nullptr) return false;
-  const auto& actors = run_.link->program().actors();
+  const auto& actors = self_->program().actors();
   if (!actors.has_value()) return false;
   for (const Host& host : run_.hosts) {
     for (const registry::MethodCounts& counts : actors->CountsOf(host.id)) {

@@ -24,7 +24,6 @@
 #include "sim/workloads/actors/hosting_context.h"
 #include "sim/workloads/actors/subscribers.h"
 #include "sim/world/random.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -53,13 +52,15 @@ class HostingProgram : public EmbeddingProgram {
   HostingProgram(HostingContext* context, Process process);
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   void Rest() override;
   void Count(Counters* counters) const override;
   void Crash(bool power, int64_t down_us) override;
   void Pause(int64_t length_us) override;
-  bool up() const override { return run_.link != nullptr; }
+  bool up() const override { return self_.up(); }
   void Restart() override {
     if (!up()) Begin();
   }
@@ -96,11 +97,9 @@ class HostingProgram : public EmbeddingProgram {
   };
   // The state of one run, from the program's start to its exit.
   struct Run {
-    std::unique_ptr<registry::ProgramLink> link;
     std::unique_ptr<HandlerThreads> threads;
     std::unique_ptr<Subscribers> subscribers;  // may be null
     bool unsubscribe_due = false;
-    std::vector<NetworkInput> inbox;
     std::array<Host, 2> hosts;  // of the durable and the volatile type
     std::map<uint64_t, raft::Time> deadlines;  // of the open calls
     std::vector<registry::StartMessage> to_relay;
@@ -136,7 +135,7 @@ class HostingProgram : public EmbeddingProgram {
   void CheckFounding(const registry::RunBatch& batch) const;
   void OnHostChanged(const registry::ActorHostChanged& changed);
   void OnResult(uint64_t call, registry::Error error, const std::string& text);
-  void Die(int64_t down_us);
+  void Die(Death death, int64_t down_us);
   void Late(const std::string& text);
 
   // hosting_program_actions.cc: the program's random choices.
@@ -155,9 +154,8 @@ class HostingProgram : public EmbeddingProgram {
   HostingContext* const context_;
   ClientContext* const world_;
   const Process process_;
-  Turns turns_;
+  SimulatedProcess<registry::ProgramLink> self_;
   Run run_;
-  uint64_t life_ = 0;
   uint64_t actions_ = 0;
   uint64_t nested_calls_ = 0;
   bool has_account_ = false;

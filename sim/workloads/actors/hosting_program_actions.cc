@@ -94,10 +94,11 @@ void HostingProgram::UpdateHosts() {
   using State = registry::ActorHostState;
   for (Host& host : run_.hosts) {
     if (!host.wanted && host.state < State::kDraining) {
-      run_.link->Do(registry::DrainActors{host.id});
+      self_->Do(registry::DrainActors{host.id});
     }
     if (!host.wanted || host.state != State::kDrained) continue;
-    Draws draws(world_->seed, Stream::kClient, process_, life_, ++run_.last_id);
+    Draws draws(world_->seed, Stream::kClient, process_, self_.life(),
+                ++run_.last_id);
     const bool durable = &host == run_.hosts.data();
     // The first program always has room, so that every call can succeed.
     host = {.id = registry::ActorHostId(run_.last_id),
@@ -135,7 +136,7 @@ void HostingProgram::UpdateHosts() {
       }
     }
     run_.threads->OnHost(event);
-    run_.link->Do(std::move(event));
+    self_->Do(std::move(event));
   }
 }
 
@@ -143,9 +144,9 @@ void HostingProgram::Act() {
   Draws draws(world_->seed, Stream::kOperation, process_, run_.step, 1);
   const uint64_t what = draws.Below(1'000);
   if (what < 3) {
-    run_.exit_by = turns_.Read() + raft::Millis(draws.Between(100, 2'000));
-    run_.link->Do(registry::EndWaits{});
-    run_.link->Do(registry::EndProgram{*run_.exit_by});
+    run_.exit_by = self_.now() + raft::Millis(draws.Between(100, 2'000));
+    self_->Do(registry::EndWaits{});
+    self_->Do(registry::EndProgram{*run_.exit_by});
   } else if (what < 15) {
     run_.hosts[draws.Below(2)].wanted = false;
   } else if (what < 100) {
@@ -185,15 +186,15 @@ uint64_t HostingProgram::Call(const char* type, uint64_t key,
                               const char* method, raft::Duration timeout) {
   const uint64_t call =
       context_->history.Begin(Name(), type, ActorKey(key), method);
-  const raft::Time deadline = turns_.Read() + timeout;
+  const raft::Time deadline = self_.now() + timeout;
   run_.deadlines[call] = deadline;
-  run_.link->Do(registry::StartMessage{.message = registry::MessageId(call),
-                                       .registry = type,
-                                       .key = ActorKey(key),
-                                       .text = std::to_string(call),
-                                       .deadline = deadline,
-                                       .promised = call % 4 == 0,
-                                       .method = method});
+  self_->Do(registry::StartMessage{.message = registry::MessageId(call),
+                                   .registry = type,
+                                   .key = ActorKey(key),
+                                   .text = std::to_string(call),
+                                   .deadline = deadline,
+                                   .promised = call % 4 == 0,
+                                   .method = method});
   return call;
 }
 
@@ -202,39 +203,38 @@ void HostingProgram::SendSeveral(Draws* draws) {
   for (uint64_t n = 1 + draws->Below(3); n > 0; --n) {
     const registry::OutgoingMessage out = context_->plans.Draw(key, draws);
     const bool unordered = draws->Chance(100'000);
-    run_.link->Do(registry::StoreMessage{
+    self_->Do(registry::StoreMessage{
         .question = registry::QuestionId(std::stoull(out.request)),
         .send = {kDurableType, key, out.method, out.request, out.delay,
                  unordered},
-        .deadline = turns_.Read() + raft::Millis(draws->Between(5, 2'000))});
+        .deadline = self_.now() + raft::Millis(draws->Between(5, 2'000))});
   }
 }
 
 // The program also tries to save with the token of a lock that it has lost.
 void HostingProgram::UseLock(Draws* draws) {
   const raft::Time deadline =
-      turns_.Read() + raft::Millis(draws->Between(5, 1'000));
+      self_.now() + raft::Millis(draws->Between(5, 1'000));
   if (run_.lock_token != registry::Revision()) {
     const uint64_t call =
         context_->history.Begin(Name(), kJobs, kCheckpointKey, kPut);
-    run_.link->Do(
-        registry::SaveOwnRecord{.question = registry::QuestionId(call),
-                                .registry = kJobs,
-                                .key = kCheckpointKey,
-                                .token = run_.lock_token,
-                                .value = ListItem(call),
-                                .deadline = deadline});
+    self_->Do(registry::SaveOwnRecord{.question = registry::QuestionId(call),
+                                      .registry = kJobs,
+                                      .key = kCheckpointKey,
+                                      .token = run_.lock_token,
+                                      .value = ListItem(call),
+                                      .deadline = deadline});
   }
   if (!run_.lock.has_value()) {
     run_.lock = registry::HeldId(++run_.last_id);
-    run_.link->Do(registry::HoldName{.held = *run_.lock,
-                                     .registry = kJobs,
-                                     .key = kCheckpointKey,
-                                     .deadline = deadline,
-                                     .lock = true,
-                                     .waits = true});
+    self_->Do(registry::HoldName{.held = *run_.lock,
+                                 .registry = kJobs,
+                                 .key = kCheckpointKey,
+                                 .deadline = deadline,
+                                 .lock = true,
+                                 .waits = true});
   } else if (draws->Chance(300'000)) {
-    run_.link->Do(registry::ReleaseName{*run_.lock});
+    self_->Do(registry::ReleaseName{*run_.lock});
     run_.lock.reset();
   }
 }
@@ -243,13 +243,13 @@ void HostingProgram::UseLock(Draws* draws) {
 void HostingProgram::WriteSettings() {
   const uint64_t call =
       context_->history.Begin(Name(), kJobs, kSettingsKey, kPut);
-  run_.link->Do(registry::AskAboutName{
+  self_->Do(registry::AskAboutName{
       .question = registry::QuestionId(call),
       .registry = kJobs,
       .key = kSettingsKey,
       .body = registry::Operation(registry::SaveRecord{
           .registry = kJobs, .key = kSettingsKey, .value = ListItem(call)}),
-      .deadline = turns_.Read() + raft::Millis(1'000)});
+      .deadline = self_.now() + raft::Millis(1'000)});
 }
 
 // Retries and evictions need more of these short faults than ClientFaults
@@ -288,10 +288,10 @@ void HostingProgram::BreakClock(Draws* draws) {
   world_->Narrate(process_, "has a clock fault");
   const Instant now = world_->scheduler->now();
   if (draws->Chance(200'000)) {
-    return turns_.clock().Jump(now, draws->Exponential(1'000'000));
+    return self_.turns().clock().Jump(now, draws->Exponential(1'000'000));
   }
   const int64_t rates_ppm[] = {-950'000, -700'000, 0, 0, 2'000'000};
-  turns_.clock().SetRate(now, rates_ppm[draws->Below(5)]);
+  self_.turns().clock().SetRate(now, rates_ppm[draws->Below(5)]);
 }
 
 }  // namespace raregistry::sim

@@ -34,41 +34,35 @@ class MessageScript::Program : public SimulatedClient {
         world_(world),
         process_(process),
         number_(number),
-        turns_(world->seed, process, world->scheduler,
-               NodeClock(Instant(), 0, 0)) {}
+        self_(world->seed, process, world->scheduler, world->network) {}
 
   void Start() override {
     world_->network->Listen(process_, registry::Listener::kClient, Address());
     Begin();
   }
   void OnNetworkInput(NetworkInput input) override {
-    if (link_ == nullptr) return;
-    inbox_.push_back(std::move(input));
-    turns_.Request();
+    self_.OnNetworkInput(std::move(input));
   }
   void OnEvent(const SimEvent& event) override {
     if (event.kind == SimEvent::Kind::kRestart) return Begin();
     if (event.kind == SimEvent::Kind::kClient) return on_tick();
-    if (turns_.OnEvent(event)) RunTurn();
+    if (self_.TakesTurn(event)) RunTurn();
   }
   void Rest() override {}
   void Do(registry::ProgramEvent event) {
-    if (link_ == nullptr) return;
+    if (!self_.up()) return;
     events_.push_back(std::move(event));
-    turns_.Request();
+    self_.Wake();
   }
-  raft::Time time() const { return turns_.Read(); }
+  raft::Time time() const { return self_.now(); }
 
   void Crash() {
-    if (link_ == nullptr) return;
+    if (!self_.up()) return;
     const int64_t down_us = script_->restart_ms * int64_t{1'000};
     if (EmbedsNode()) world_->cluster->Crash(number_, /*power=*/false, down_us);
-    world_->network->KillProcess(process_);
-    link_.reset();
-    inbox_.clear();
+    self_.Die(Death::kKillCleanly);
     waiting_.clear();
     running_.clear();
-    turns_.Die();
     world_->scheduler->After(down_us, {SimEvent::Kind::kRestart, process_});
   }
 
@@ -111,22 +105,21 @@ class MessageScript::Program : public SimulatedClient {
   std::string Address() const { return "c" + std::to_string(process_) + ":1"; }
 
   void Begin() {
-    turns_.NewLife();
-    world_->network->StartProcess(process_);
+    self_.Boot();
     registry::ProgramOptions options;
     options.client = registry::WithLeaderCheck(
         {.endpoints = world_->endpoints,
          .nonce = "scripted-program-" + std::to_string(process_) + "-" +
-                  std::to_string(turns_.life())});
+                  std::to_string(self_.turns().life())});
     const bool hosts = number_ < script_->hosts.size();
     if (hosts) {
       options.actors.library = script_->hosts[number_].library;
       options.actors.lists_without_node =
           script_->hosts[number_].lists_without_node;
     }
-    link_ = std::make_unique<registry::ProgramLink>(
-        options, world_->network->transport(process_), time(),
-        [this](const registry::ProgramEffect& effect) { OnEffect(effect); });
+    self_.Connect(options, [this](const registry::ProgramEffect& effect) {
+      OnEffect(effect);
+    });
     if (!hosts) return;
     const Host& host = script_->hosts[number_];
     threads_ = host.threads;
@@ -149,15 +142,12 @@ class MessageScript::Program : public SimulatedClient {
   }
 
   void RunTurn() {
-    link_->OnTime(time());
-    for (const NetworkInput& input : std::exchange(inbox_, {})) {
-      Dispatch(input, link_.get());
-    }
-    for (auto& event : std::exchange(events_, {})) link_->Do(std::move(event));
+    self_.BeginTurn();
+    for (auto& event : std::exchange(events_, {})) self_->Do(std::move(event));
     while (!running_.empty() && running_.begin()->first <= time()) {
-      link_->Do(std::move(running_.extract(running_.begin()).mapped().run));
+      self_->Do(std::move(running_.extract(running_.begin()).mapped().run));
     }
-    link_->OnTurnEnd();
+    self_->OnTurnEnd();
     for (auto next = waiting_.begin();
          running_.size() < threads_ && next != waiting_.end();) {
       const registry::RunBatch& batch = *next;
@@ -176,12 +166,11 @@ class MessageScript::Program : public SimulatedClient {
                                              batch.is_delivery()});
       next = waiting_.erase(next);
     }
-    if (std::exchange(crashed_, false) || link_->program().ended()) {
+    if (std::exchange(crashed_, false) || self_->program().ended()) {
       return Crash();
     }
-    turns_.SetDeadline(std::min(
-        link_->NextDeadline(),
-        running_.empty() ? raft::Time::Never() : running_.begin()->first));
+    self_.Sleep(running_.empty() ? raft::Time::Never()
+                                 : running_.begin()->first);
   }
 
   size_t DeliveriesOf(registry::ActorHostId host) const {
@@ -199,13 +188,13 @@ class MessageScript::Program : public SimulatedClient {
       waiting_.insert(batch->is_delivery() ? waiting_.begin() : waiting_.end(),
                       *batch);
     } else if (const auto* stop = std::get_if<registry::RunStop>(&effect)) {
-      link_->Do(registry::StopRun{stop->activation});
+      self_->Do(registry::StopRun{stop->activation});
     } else if (const auto* back = std::get_if<registry::RecallBatch>(&effect)) {
       const auto matches = [back](const registry::RunBatch& one) {
         return one.activation == back->activation;
       };
       if (std::erase_if(waiting_, matches) == 0) return;
-      link_->Do(
+      self_->Do(
           registry::BatchRun{.activation = back->activation, .recalled = true});
     } else if (const auto* inspect =
                    std::get_if<registry::InspectHandlers>(&effect)) {
@@ -215,7 +204,7 @@ class MessageScript::Program : public SimulatedClient {
         if (one.host != inspect->host) continue;
         seen.running.push_back({one.run.activation, kScriptMethod, one.since});
       }
-      link_->Do(std::move(seen));
+      self_->Do(std::move(seen));
     } else if (const auto* sent =
                    std::get_if<registry::RequestCompleted>(&effect)) {
       ++script_->sends[registry::ErrorOf(sent->result)];
@@ -224,7 +213,7 @@ class MessageScript::Program : public SimulatedClient {
       script_->updates.push_back(
           {ScriptMs(*world_), told->kind, told->result.text});
     } else if (std::holds_alternative<registry::Listen>(effect)) {
-      link_->Do(registry::Listening{.address = Address()});
+      self_->Do(registry::Listening{.address = Address()});
     }
   }
 
@@ -232,9 +221,7 @@ class MessageScript::Program : public SimulatedClient {
   WorkloadHost* const world_;
   const Process process_;
   const size_t number_;
-  Turns turns_;
-  std::unique_ptr<registry::ProgramLink> link_;
-  std::vector<NetworkInput> inbox_;
+  SimulatedProcess<registry::ProgramLink> self_;
   std::vector<registry::ProgramEvent> events_;
   std::deque<registry::RunBatch> waiting_;
   std::multimap<raft::Time, Running> running_;  // by their end

@@ -45,12 +45,10 @@ RecordOperator::RecordOperator(HostingContext* context, Process process)
     : context_(context),
       world_(context->world),
       process_(process),
-      turns_(world_->seed, process, world_->scheduler,
-             NodeClock(Instant(), 0, 0)) {}
+      self_(world_->seed, process, world_->scheduler, world_->network) {}
 
 void RecordOperator::Start() {
-  turns_.NewLife();
-  world_->network->StartProcess(process_);
+  self_.Boot();
   if (context_->options.accounts) {
     world_->network->SetSecret(process_, ConfiguredSecret(world_->seed, 0, 1));
   }
@@ -69,16 +67,15 @@ void RecordOperator::Connect() {
   options.reopen = true;
   options.seed = world_->seed;
   world_->distance.Adapt(&options);
-  link_ = std::make_unique<registry::ClientLink>(
-      options, world_->network->transport(process_), turns_.Read());
-  link_->SetCompletion(
+  self_.Connect(options);
+  self_->SetCompletion(
       [this](registry::CallId, const registry::CallResult& result) {
         if (resolves_) {
           denied_ = ErrorOf(result) == registry::Error::kPermissionDenied;
         }
         waits_ = false;
       });
-  turns_.Request();
+  self_.Wake();
 }
 
 // The configured secret of `admin` changes when nodes restart. The operator
@@ -97,34 +94,26 @@ void RecordOperator::Authenticate() {
   Connect();
 }
 
-void RecordOperator::OnNetworkInput(NetworkInput input) {
-  inbox_.push_back(std::move(input));
-  turns_.Request();
-}
-
 void RecordOperator::OnEvent(const SimEvent& event) {
   if (event.kind != SimEvent::Kind::kClient) {
-    if (turns_.OnEvent(event)) RunTurn();
+    if (self_.TakesTurn(event)) RunTurn();
     return;
   }
   if (event.arg == kEndDelay) return DelayResponses(false);
   if (event.arg == kSendPlanned) {
     waits_ = false;
-    return turns_.Request();
+    return self_.Wake();
   }
   if (rests_) return;
   Draws draws(world_->seed, Stream::kOperation, process_, ++steps_);
   world_->scheduler->After(draws.Exponential(kMeanOperatorGapUs) + 1, event);
   if (waits_ || !planned_.empty()) return;
   if (world_->TakeStep(process_, StepKind::kAction, steps_)) Plan(&draws);
-  turns_.Request();
+  self_.Wake();
 }
 
 void RecordOperator::RunTurn() {
-  link_->OnTime(turns_.Read());
-  for (const NetworkInput& input : std::exchange(inbox_, {})) {
-    Dispatch(input, link_.get());
-  }
+  self_.BeginTurn();
   if (!waits_ && !planned_.empty()) {
     waits_ = true;
     if (world_->narrator) {
@@ -133,12 +122,12 @@ void RecordOperator::RunTurn() {
     }
     resolves_ =
         std::holds_alternative<registry::ResolveMessages>(planned_.front());
-    link_->Call(registry::CallId(++last_call_), std::move(planned_.front()));
+    self_->Call(registry::CallId(++last_call_), std::move(planned_.front()));
     planned_.pop_front();
   }
-  link_->OnTurnEnd();
-  if (!waits_ && !planned_.empty()) turns_.Request();
-  turns_.SetDeadline(link_->NextDeadline());
+  self_->OnTurnEnd();
+  if (!waits_ && !planned_.empty()) self_.Wake();
+  self_.Sleep();
 }
 
 void RecordOperator::Plan(Draws* draws) {
@@ -293,7 +282,7 @@ Finding RecordOperator::UndeliveredMessages() {
     }
     planned_.emplace_back(
         registry::ResolveMessages{kDurableType, {{key, message.id}}, hopeless});
-    turns_.Request();
+    self_.Wake();
   }
   return {"never_lost", stored[0].first + " does not get " +
                             raft::Describe(stored[0].second).substr(0, 400)};
@@ -323,7 +312,7 @@ Finding RecordOperator::Unsettled() {
       !(context_->options.has_operator && PlanRepair())) {
     return UndeliveredMessages();
   }
-  turns_.Request();
+  self_.Wake();
   return {"calls_succeed", "the operator cannot finish its commands"};
 }
 

@@ -15,7 +15,6 @@
 #include "sim/clients/simulated_client.h"
 #include "sim/workloads/actors/hosting_context.h"
 #include "sim/world/random.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -24,7 +23,9 @@ class RecordOperator : public SimulatedClient {
   RecordOperator(HostingContext* context, Process process);
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   void Rest() override { rests_ = true; }
   // Undoes whatever would keep calls from succeeding.
@@ -48,9 +49,7 @@ class RecordOperator : public SimulatedClient {
   HostingContext* const context_;
   ClientContext* const world_;
   const Process process_;
-  Turns turns_;
-  std::unique_ptr<registry::ClientLink> link_;
-  std::vector<NetworkInput> inbox_;
+  SimulatedProcess<registry::ClientLink> self_;
   // Each operation is sent after the response to the previous operation.
   std::deque<registry::Operation> planned_;
   uint64_t steps_ = 0;

@@ -22,7 +22,7 @@ HttpClient::HttpClient(HttpContext* http, Process process)
       context_(http->actors),
       process_(process),
       turns_(context_->seed, process, context_->scheduler,
-             http->DrawClock(process)),
+             DrawProcessClock(context_->seed, process)),
       caller_(http, process) {}
 
 // No other actor writes values of this range.

@@ -38,13 +38,6 @@ struct HttpContext {
                             "client " + std::to_string(process) + " " + text);
   }
   // A clock within the declared error.
-  NodeClock DrawClock(Process process) const {
-    Draws draws(actors->seed, Stream::kClock, process);
-    const int64_t offset = draws.Between(0, 1'000'000'000);
-    return NodeClock(Instant(), offset,
-                     draws.Between(-kClockRateMaxPpm, kClockRateMaxPpm));
-  }
-
   ClientContext* const actors;
   HttpNetwork network;
   HttpRules rules;

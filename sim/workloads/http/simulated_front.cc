@@ -22,8 +22,8 @@ SimulatedFront::SimulatedFront(HttpContext* http, Process process,
       context_(http->actors),
       process_(process),
       node_(node),
-      turns_(context_->seed, process, context_->scheduler,
-             http->DrawClock(process)) {}
+      self_(context_->seed, process, context_->scheduler, context_->network,
+            DrawProcessClock(context_->seed, process)) {}
 
 std::string SimulatedFront::NewNonce() {
   return absl::StrCat("front-", process_, "-nonce-", ++draws_);
@@ -34,12 +34,12 @@ registry::RequestEntropy::Secret SimulatedFront::NewSecret() {
 }
 
 void SimulatedFront::Start() {
-  context_->scheduler->After(1, {SimEvent::Kind::kRestart, process_, life_});
+  self_.RestartAfter(1);
   context_->scheduler->After(kNodePollUs, {SimEvent::Kind::kClient, process_});
 }
 
 void SimulatedFront::Boot() {
-  Draws draws(context_->seed, Stream::kClient, process_, ++life_);
+  Draws draws(context_->seed, Stream::kClient, process_, self_.life() + 1);
   registry::ClientOptions options;
   options.endpoints = context_->endpoints;
   options.open_session = false;
@@ -54,72 +54,58 @@ void SimulatedFront::Boot() {
   learns_version_ = draws.Chance(750'000);
   version_ = raft::kFirstVersion;
   has_session_ = frozen_ = false;
-  turns_.NewLife();
-  context_->network->StartProcess(process_);
   dispatcher_ = std::make_unique<registry::RequestDispatcher>(
       static_cast<registry::RequestEntropy*>(this), http_->lease_only);
-  link_ = std::make_unique<registry::ClientLink>(
-      options, context_->network->transport(process_), turns_.Read());
-  link_->SetCompletion(
+  self_.Begin(options);
+  self_->SetCompletion(
       [this](registry::CallId call, const registry::CallResult& result) {
         context_->trail->writes().OnResponse(context_->scheduler->now(), result,
-                                             {process_, turns_.life()});
+                                             {process_, self_.life()});
         dispatcher_->OnCallResult(registry::ClusterCallId(call.value()), result,
                                   now_);
         PerformEffects();
       });
-  turns_.Request();
+  self_.Wake();
 }
 
 void SimulatedFront::Crash(bool power, int64_t down_us) {
-  if (link_ == nullptr) return;
-  power ? context_->network->PowerOff(process_)
-        : context_->network->KillProcess(process_);
-  turns_.Die();
+  if (!self_.up()) return;
+  self_.Die(power ? Death::kPowerLoss : Death::kKillCleanly);
   for (const auto& [connection, served] : served_) {
     http_->network.Break(connection);
   }
-  link_.reset();
   dispatcher_.reset();
-  inbox_.clear();
   served_.clear();
   closed_holds_.clear();
   slow_readers_.clear();
-  context_->scheduler->After(down_us,
-                             {SimEvent::Kind::kRestart, process_, life_});
+  self_.RestartAfter(down_us);
 }
 
 void SimulatedFront::Pause(int64_t length_us) {
-  if (link_ == nullptr) return;
+  if (!self_.up()) return;
   frozen_ = true;
-  turns_.Pause(context_->scheduler->now() + length_us);
-  turns_.Request();
+  self_.Pause(length_us);
+  self_.Wake();
 }
 
 // An ongoing pause would delay the timeouts of the remaining requests.
 void SimulatedFront::Rest() {
   rests_ = true;
-  turns_.Resume();
-}
-
-void SimulatedFront::OnNetworkInput(NetworkInput input) {
-  if (link_ == nullptr) return;
-  inbox_.push_back(std::move(input));
-  turns_.Request();
+  self_.turns().Resume();
 }
 
 void SimulatedFront::OnEvent(const SimEvent& event) {
   if (event.kind == SimEvent::Kind::kRestart) {
-    if (link_ != nullptr || event.arg != life_) return;
+    if (!self_.MustRestart(event)) return;
     if (http_->is_node_up(node_)) return Boot();
     context_->scheduler->After(kNodePollUs, event);
   } else if (event.kind != SimEvent::Kind::kClient) {
-    if (turns_.OnEvent(event)) RunTurn();
+    if (self_.TakesTurn(event)) RunTurn();
   } else if (event.arg != HttpNetwork::kMessagesArrived) {
     if (!http_->is_node_up(node_)) Crash(/*power=*/false, kNodePollUs);
     context_->scheduler->After(kNodePollUs, event);
-  } else if (link_ != nullptr) {
-    turns_.Request();
+  } else if (self_.up()) {
+    self_.Wake();
   } else {
     for (const HttpMessage& message : http_->network.Receive(process_)) {
       http_->network.Break(message.connection);
@@ -129,10 +115,10 @@ void SimulatedFront::OnEvent(const SimEvent& event) {
 
 void SimulatedFront::RunTurn() {
   frozen_ = false;
-  now_ = turns_.Read();
+  now_ = self_.now();
   if (learns_version_) version_ = context_->state().version();
   dispatcher_->SetClusterVersion(version_);
-  link_->OnTime(now_);
+  self_->OnTime(now_);
   dispatcher_->OnTime(now_);
   std::erase_if(slow_readers_, [this](const auto& slow) {
     if (slow.second <= now_) dispatcher_->SetPaused(slow.first, false, now_);
@@ -141,20 +127,17 @@ void SimulatedFront::RunTurn() {
   PerformEffects();
   const std::vector<HttpMessage> messages = http_->network.Receive(process_);
   for (const HttpMessage& message : messages) OnMessage(message);
-  for (const NetworkInput& input : std::exchange(inbox_, {})) {
-    Dispatch(input, link_.get());
-  }
-  link_->OnTurnEnd();
-  context_->trail->OnStep(context_->scheduler->now(), process_, messages,
-                          std::exchange(sent_, {}),
-                          [this] { return absl::StrCat("life ", life_); });
+  self_.ReadInput();
+  self_->OnTurnEnd();
+  context_->trail->OnStep(
+      context_->scheduler->now(), process_, messages, std::exchange(sent_, {}),
+      [this] { return absl::StrCat("life ", self_.life()); });
   CheckHolds(/*after_turn=*/true);
-  raft::Time deadline =
-      std::min(link_->NextDeadline(), dispatcher_->NextDeadline());
+  raft::Time deadline = dispatcher_->NextDeadline();
   for (const auto& [id, until] : slow_readers_) {
     deadline = std::min(deadline, until);
   }
-  turns_.SetDeadline(deadline);
+  self_.Sleep(deadline);
 }
 
 void SimulatedFront::OnMessage(const HttpMessage& message) {
@@ -200,12 +183,12 @@ void SimulatedFront::PerformEffects() {
 void SimulatedFront::Perform(registry::StartClusterCall& effect) {
   if (std::holds_alternative<registry::Operation>(effect.body)) {
     context_->trail->writes().OnSent(context_->scheduler->now(),
-                                     {process_, turns_.life()});
+                                     {process_, self_.life()});
     if (!std::exchange(has_session_, true)) {
-      link_->Want({.nonce = NewNonce(), .grace = raft::Duration(0)});
+      self_->Want({.nonce = NewNonce(), .grace = raft::Duration(0)});
     }
   }
-  link_->Call(registry::CallId(effect.call.value()), std::move(effect.body),
+  self_->Call(registry::CallId(effect.call.value()), std::move(effect.body),
               now_ + effect.timeout);
 }
 
@@ -301,12 +284,12 @@ void SimulatedFront::AddBeliefs(std::vector<Belief>* beliefs) const {
     }
   }
   for (const auto& [until, belief] : closed_holds_) {
-    if (turns_.Read() < until) beliefs->push_back(belief);
+    if (self_.now() < until) beliefs->push_back(belief);
   }
 }
 
 Finding SimulatedFront::Unsettled() {
-  if (link_ == nullptr) return {};
+  if (!self_.up()) return {};
   const auto streams =
       static_cast<size_t>(std::ranges::count_if(served_, [](const auto& one) {
         return one.second.target.path[1] == "changes";

@@ -20,7 +20,6 @@
 #include "registry/http_api/dispatcher.h"
 #include "sim/clients/simulated_client.h"
 #include "sim/workloads/http/http_context.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -29,7 +28,9 @@ class SimulatedFront : public FaultyClient, private registry::RequestEntropy {
   SimulatedFront(HttpContext* http, Process process, uint32_t node);
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   void Rest() override;
   // The client of a `hold` without a named session knows only that its
@@ -83,11 +84,8 @@ class SimulatedFront : public FaultyClient, private registry::RequestEntropy {
   ClientContext* const context_;
   const Process process_;
   const uint32_t node_;
-  Turns turns_;
-  uint64_t life_ = 0;
-  std::unique_ptr<registry::ClientLink> link_;  // Null while it is down.
+  SimulatedProcess<registry::ClientLink> self_;
   std::unique_ptr<registry::RequestDispatcher> dispatcher_;
-  std::vector<NetworkInput> inbox_;
   std::map<HttpConnection, Served> served_;
   std::multimap<raft::Time, Belief> closed_holds_;     // By their lease's end.
   std::map<HttpConnection, raft::Time> slow_readers_;  // Until then.

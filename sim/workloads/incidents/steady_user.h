@@ -64,7 +64,7 @@ class SteadyUser : public Neighbor {
   }
   void SetLoad(SteadyLoad load) {
     load_ = std::move(load);
-    turns_.Request();
+    self_.Wake();
   }
   const std::array<RequestResults, kContests>& results() const {
     return results_;
@@ -96,7 +96,7 @@ class SteadyUser : public Neighbor {
     open_.clear();
     lock_ = 0;
     if (!serves_) return;
-    link_->Do(registry::HoldName{.held = registry::HeldId(++last_id_),
+    self_->Do(registry::HoldName{.held = registry::HeldId(++last_id_),
                                  .registry = kSharedNames,
                                  .key = kSteadyServer,
                                  .deadline = raft::Time::Never(),
@@ -108,7 +108,7 @@ class SteadyUser : public Neighbor {
     if (lock_ == 0 && now >= lock_due_) {
       lock_ = ++last_id_;
       lock_due_ = now + raft::Millis(1'000);
-      link_->Do(registry::HoldName{.held = registry::HeldId(lock_),
+      self_->Do(registry::HoldName{.held = registry::HeldId(lock_),
                                    .registry = kSharedNames,
                                    .key = LockOf(account_),
                                    .deadline = raft::Time::Never(),
@@ -138,11 +138,11 @@ class SteadyUser : public Neighbor {
     open_[id] = {kind, now, by_design};
     if (kind == kCalls) {
       const bool throws = draws_.Below(100) < load_.throws_percent;
-      return link_->Do(Call(id, throws || by_design, deadline));
+      return self_->Do(Call(id, throws || by_design, deadline));
     }
     if (kind == kMessages) {
       const int64_t delay_us = load_.messages_due.value() - now.value();
-      return link_->Do(registry::StoreMessage{
+      return self_->Do(registry::StoreMessage{
           .question = registry::QuestionId(id),
           .send = {.registry = load_.type,
                    .key = Key(kActorKeys + (load_.job_us > 0 ? number : 0)),
@@ -153,13 +153,13 @@ class SteadyUser : public Neighbor {
           .deadline = deadline});
     }
     if (kind == kContests && number % 2 == 0) {
-      return link_->Do(registry::HoldName{.held = registry::HeldId(id),
+      return self_->Do(registry::HoldName{.held = registry::HeldId(id),
                                           .registry = kSharedNames,
                                           .key = LockOf(load_.rival),
                                           .deadline = deadline,
                                           .lock = true});
     }
-    link_->Do(
+    self_->Do(
         Question(kind, id, by_design ? "wrong" : load_.registry, deadline));
   }
 
@@ -216,23 +216,23 @@ class SteadyUser : public Neighbor {
                registry::CauseOf(done->result).detail);
     } else if (const auto* held = std::get_if<registry::NameHeld>(&effect)) {
       if (open_.erase(held->held.value()) == 0) return;
-      link_->Do(registry::ReleaseName{held->held});
-      turns_.Request();
+      self_->Do(registry::ReleaseName{held->held});
+      self_.Wake();
     } else if (const auto* lost = std::get_if<registry::NameLost>(&effect)) {
       OnResult(lost->held.value(), lost->error, lost->detail);
       if (lost->held.value() != lock_) return;
       lock_ = 0;
-      turns_.Request();
+      self_.Wake();
     } else if (const auto* run = std::get_if<registry::RunMessage>(&effect)) {
-      link_->Do(registry::MessageRun{run->held, run->ticket,
+      self_->Do(registry::MessageRun{run->held, run->ticket,
                                      run->text.ends_with(kThrowsError)
                                          ? registry::CallOutcome::kFailed
                                          : registry::CallOutcome::kReplied,
                                      "the server's text"});
     } else if (const auto* back = std::get_if<registry::TakeBack>(&effect)) {
-      link_->Do(registry::TakenBack{.held = back->held});
+      self_->Do(registry::TakenBack{.held = back->held});
     } else if (std::holds_alternative<registry::Listen>(effect)) {
-      link_->Do(registry::Listening{.address = Address()});
+      self_->Do(registry::Listening{.address = Address()});
     }
   }
 

@@ -12,7 +12,6 @@
 #include "registry/top/summary.h"
 #include "sim/clients/simulated_client.h"
 #include "sim/cluster/addresses.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -21,8 +20,7 @@ class Surveyor : public SimulatedClient {
   Surveyor(ClientContext* context, Process process, uint32_t node)
       : context_(context),
         process_(process),
-        turns_(context->seed, process, context->scheduler,
-               NodeClock(Instant(), 0, 0)),
+        self_(context->seed, process, context->scheduler, context->network),
         report_{.member = MemberAt(node)} {}
 
   void Ask() {
@@ -34,9 +32,8 @@ class Surveyor : public SimulatedClient {
     options.name = "registryctl@desk";
     options.deadline = options.attempt_timeout = raft::Millis(2'000);
     options.dial_timeout = options.deadline;
-    link_ = std::make_unique<registry::ClientLink>(
-        options, context_->network->transport(process_), turns_.Read());
-    link_->SetCompletion(
+    self_.Connect(options);
+    self_->SetCompletion(
         [this](registry::CallId /*call*/, const registry::CallResult& result) {
           const auto* status = std::get_if<registry::StatusReply>(&result);
           if (status != nullptr) report_.status = *status;
@@ -46,39 +43,29 @@ class Surveyor : public SimulatedClient {
         });
     report_.status.reset();
     waits_ = true;
-    link_->Call(registry::CallId(1), registry::StatusRequest{.top = true});
-    turns_.Request();
+    self_->Call(registry::CallId(1), registry::StatusRequest{.top = true});
+    self_.Wake();
   }
   bool waits() const { return waits_; }
   const registry::MemberReport& report() const { return report_; }
 
-  void Start() override {
-    turns_.NewLife();
-    context_->network->StartProcess(process_);
-  }
+  void Start() override { self_.Boot(); }
   void OnNetworkInput(NetworkInput input) override {
-    if (link_ == nullptr) return;
-    inbox_.push_back(std::move(input));
-    turns_.Request();
+    self_.OnNetworkInput(std::move(input));
   }
   void OnEvent(const SimEvent& event) override {
-    if (!turns_.OnEvent(event) || link_ == nullptr) return;
-    link_->OnTime(turns_.Read());
-    for (const NetworkInput& input : std::exchange(inbox_, {})) {
-      Dispatch(input, link_.get());
-    }
-    link_->OnTurnEnd();
-    waits_ ? turns_.SetDeadline(link_->NextDeadline()) : link_.reset();
+    if (!self_.TakesTurn(event)) return;
+    self_.BeginTurn();
+    self_->OnTurnEnd();
+    waits_ ? self_.Sleep() : self_.Disconnect();
   }
   void Rest() override {}
 
  private:
   ClientContext* const context_;
   const Process process_;
-  Turns turns_;
+  SimulatedProcess<registry::ClientLink> self_;
   registry::MemberReport report_;
-  std::unique_ptr<registry::ClientLink> link_;
-  std::vector<NetworkInput> inbox_;
   bool waits_ = false;
 };
 

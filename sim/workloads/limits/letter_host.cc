@@ -5,7 +5,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "sim/clients/program_steps.h"
-#include "sim/clients/unread.h"
 
 namespace raregistry::sim {
 
@@ -28,7 +27,7 @@ class LetterHost::Object : public registry::ActorObject {
     return {.outgoing = host_->letters_->OnHandler(type_, key_, request)};
   }
   void Stop(registry::ActorStopReason /*reason*/) override {}
-  raft::Time Now() override { return host_->turns_.Read(); }
+  raft::Time Now() override { return host_->self_.now(); }
 
  private:
   LetterHost* const host_;
@@ -42,8 +41,7 @@ LetterHost::LetterHost(ClientContext* context, Letters* letters,
     : context_(context),
       letters_(letters),
       process_(process),
-      turns_(context->seed, process, context->scheduler,
-             NodeClock(Instant(), 0, 0)) {}
+      self_(context->seed, process, context->scheduler, context->network) {}
 
 std::string LetterHost::Address() const {
   return absl::StrCat("c", process_, ":1");
@@ -55,11 +53,11 @@ void LetterHost::Start() {
 }
 
 void LetterHost::Begin() {
-  Draws draws(context_->seed, Stream::kClient, process_, ++life_);
+  Draws draws(context_->seed, Stream::kClient, process_, self_.life() + 1);
   registry::ProgramOptions options;
   registry::ClientOptions& client = options.client;
   client.endpoints = context_->endpoints;
-  client.nonce = absl::StrCat("letters-", process_, "-", life_, ".");
+  client.nonce = absl::StrCat("letters-", process_, "-", self_.life() + 1, ".");
   client.session_ttl = raft::Millis(draws.Between(1'500, 3'000));
   client.dial_timeout = raft::Millis(400);
   client.backoff_max = raft::Millis(200);
@@ -68,16 +66,14 @@ void LetterHost::Begin() {
   client = registry::WithLeaderCheck(client);
   context_->distance.Adapt(&client);
   options.actors.lease = client.session_ttl;
-  turns_.NewLife();
-  context_->network->StartProcess(process_);
-  link_ = std::make_unique<registry::ProgramLink>(
-      options, context_->network->transport(process_), turns_.Read(),
-      [this](registry::ProgramEffect effect) { OnEffect(std::move(effect)); });
-  link_->SetObserver([this](const auto& event, const auto& effects) {
-    RecordProgramStep(*context_, process_, life_, event, effects);
+  self_.Begin(options, [this](registry::ProgramEffect effect) {
+    OnEffect(std::move(effect));
+  });
+  self_->SetObserver([this](const auto& event, const auto& effects) {
+    RecordProgramStep(*context_, process_, self_.life(), event, effects);
   });
   for (uint64_t type = 0; type < std::size(kLetterTypes); ++type) {
-    link_->Do(registry::HostActors{
+    self_->Do(registry::HostActors{
         .host = registry::ActorHostId(type + 1),
         .type = kLetterTypes[type],
         .durable = true,
@@ -86,28 +82,19 @@ void LetterHost::Begin() {
         .delivery_threads = draws.Chance(500'000) ? 2U : 100U,
         .without_node = true});
   }
-  turns_.Request();
-}
-
-void LetterHost::OnNetworkInput(NetworkInput input) {
-  if (link_ == nullptr) return;
-  inbox_.push_back(std::move(input));
-  turns_.Request();
+  self_.Wake();
 }
 
 void LetterHost::OnEvent(const SimEvent& event) {
   if (event.kind == SimEvent::Kind::kRestart) {
-    if (link_ == nullptr && event.arg == life_) Begin();
-  } else if (turns_.OnEvent(event)) {
+    if (self_.MustRestart(event)) Begin();
+  } else if (self_.TakesTurn(event)) {
     RunTurn();
   }
 }
 
 void LetterHost::RunTurn() {
-  link_->OnTime(turns_.Read());
-  for (const NetworkInput& input : std::exchange(inbox_, {})) {
-    Dispatch(input, link_.get());
-  }
+  self_.BeginTurn();
   for (const registry::RunBatch& batch : std::exchange(batches_, {})) {
     auto& object = objects_[batch.activation];
     if (batch.first) object = std::make_unique<Object>(this, batch);
@@ -116,51 +103,40 @@ void LetterHost::RunTurn() {
       context_->Narrate(process_, "is crashed by a message");
       return Crash(/*power=*/false, /*down_us=*/50'000);
     }
-    link_->Do(std::move(run));
+    self_->Do(std::move(run));
   }
-  link_->OnTurnEnd();
-  turns_.SetDeadline(link_->NextDeadline());
+  self_.EndTurn();
 }
 
 void LetterHost::OnEffect(registry::ProgramEffect effect) {
   if (auto* batch = std::get_if<registry::RunBatch>(&effect)) {
     batches_.push_back(std::move(*batch));
-    turns_.Request();
+    self_.Wake();
   } else if (const auto* stop = std::get_if<registry::RunStop>(&effect)) {
     objects_.erase(stop->activation);
-    link_->Do(registry::StopRun{stop->activation});
+    self_->Do(registry::StopRun{stop->activation});
   } else if (const auto* inspect =
                  std::get_if<registry::InspectHandlers>(&effect)) {
-    link_->Do(registry::HandlersSeen{inspect->host, {}, true});
+    self_->Do(registry::HandlersSeen{inspect->host, {}, true});
   } else if (std::holds_alternative<registry::Listen>(effect)) {
-    link_->Do(registry::Listening{.address = Address()});
+    self_->Do(registry::Listening{.address = Address()});
   }
 }
 
 void LetterHost::Rest() {
   letters_->Rest();
-  link_ == nullptr ? Begin() : turns_.Resume();
+  !self_.up() ? Begin() : self_.turns().Resume();
 }
 
 void LetterHost::Crash(bool power, int64_t down_us) {
-  if (link_ == nullptr) return;
-  if (power) {
-    context_->network->PowerOff(process_);
-  } else {
-    KillWithInbox(context_->network, process_, inbox_);
-  }
-  link_.reset();
-  inbox_.clear();
+  if (!self_.up()) return;
+  self_.Die(power ? Death::kPowerLoss : Death::kKill);
   batches_.clear();
   objects_.clear();
   crashed_ = false;
-  turns_.Die();
-  context_->scheduler->After(down_us,
-                             {SimEvent::Kind::kRestart, process_, life_});
+  self_.RestartAfter(down_us);
 }
 
-void LetterHost::Pause(int64_t length_us) {
-  if (link_ != nullptr) turns_.Pause(context_->scheduler->now() + length_us);
-}
+void LetterHost::Pause(int64_t length_us) { self_.Pause(length_us); }
 
 }  // namespace raregistry::sim

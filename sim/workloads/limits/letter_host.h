@@ -12,7 +12,6 @@
 #include "registry/program/program_link.h"
 #include "sim/clients/simulated_client.h"
 #include "sim/workloads/limits/letters.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -21,7 +20,9 @@ class LetterHost : public FaultyClient {
   LetterHost(ClientContext* context, Letters* letters, Process process);
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   void Rest() override;
   void Crash(bool power, int64_t down_us) override;
@@ -38,10 +39,7 @@ class LetterHost : public FaultyClient {
   ClientContext* const context_;
   Letters* const letters_;
   const Process process_;
-  Turns turns_;
-  uint64_t life_ = 0;
-  std::unique_ptr<registry::ProgramLink> link_;  // null while it is down
-  std::vector<NetworkInput> inbox_;
+  SimulatedProcess<registry::ProgramLink> self_;
   std::vector<registry::RunBatch> batches_;  // for the next turn
   std::map<registry::ActivationId, std::unique_ptr<registry::ActorObject>>
       objects_;

@@ -33,7 +33,7 @@ Administrator::Administrator(ClientContext* context, Process process,
       network_(context->network),
       closes_(closes),
       others_(std::move(others)),
-      turns_(seed_, process, scheduler_, NodeClock(Instant(), 0, 0)) {}
+      self_(seed_, process, scheduler_, network_) {}
 
 void Administrator::Start() {
   registry::ClientOptions options;
@@ -46,21 +46,13 @@ void Administrator::Start() {
   options.reopen = true;
   options.seed = seed_;
   context_->distance.Adapt(&options);
-  turns_.NewLife();
-  network_->StartProcess(process_);
+  self_.Begin(options);
   if (closes_) network_->SetSecret(process_, ConfiguredSecret(seed_, 0, 1));
-  link_ = std::make_unique<registry::ClientLink>(
-      options, network_->transport(process_), turns_.Read());
-  link_->SetCompletion([this](registry::CallId, const registry::CallResult&) {
+  self_->SetCompletion([this](registry::CallId, const registry::CallResult&) {
     waits_ = false;
   });
-  turns_.Request();
+  self_.Wake();
   scheduler_->After(kPlanGapUs, {SimEvent::Kind::kClient, process_});
-}
-
-void Administrator::OnNetworkInput(NetworkInput input) {
-  inbox_.push_back(std::move(input));
-  turns_.Request();
 }
 
 void Administrator::OnEvent(const SimEvent& event) {
@@ -69,11 +61,11 @@ void Administrator::OnEvent(const SimEvent& event) {
     if (planned_.empty()) Plan();
     Draws draws(seed_, Stream::kOperation, process_, plans_, 1);
     scheduler_->After(draws.Exponential(kPlanGapUs) + 1, event);
-    return turns_.Request();
+    return self_.Wake();
   }
   CHECK(event.kind == SimEvent::Kind::kTurn ||
         event.kind == SimEvent::Kind::kWake);
-  if (turns_.OnEvent(event)) RunTurn();
+  if (self_.TakesTurn(event)) RunTurn();
 }
 
 void Administrator::Rest() {
@@ -81,18 +73,15 @@ void Administrator::Rest() {
   planned_.push_back(registry::Unregister{
       .registry = kRenewed, .key = kRenewedName, .any_owner = true});
   planned_.push_back(registry::DropRegistry{kRenewed});
-  turns_.Request();
+  self_.Wake();
 }
 
 void Administrator::RunTurn() {
-  link_->OnTime(turns_.Read());
-  for (const NetworkInput& input : std::exchange(inbox_, {})) {
-    Dispatch(input, link_.get());
-  }
+  self_.BeginTurn();
   SendNextPlanned();
-  link_->OnTurnEnd();
-  if (!waits_ && !planned_.empty()) turns_.Request();
-  turns_.SetDeadline(link_->NextDeadline());
+  self_->OnTurnEnd();
+  if (!waits_ && !planned_.empty()) self_.Wake();
+  self_.Sleep();
 }
 
 // The administrator finishes the steps that it has planned, even after Rest.
@@ -102,7 +91,7 @@ void Administrator::SendNextPlanned() {
   if (context_->narrator) {
     context_->Narrate(process_, raft::Describe(planned_.front()));
   }
-  link_->Call(registry::CallId(++last_call_), std::move(planned_.front()));
+  self_->Call(registry::CallId(++last_call_), std::move(planned_.front()));
   planned_.pop_front();
 }
 

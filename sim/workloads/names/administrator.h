@@ -15,7 +15,6 @@
 #include "sim/world/random.h"
 #include "sim/world/scheduler.h"
 #include "sim/world/sim_network.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -27,7 +26,9 @@ class Administrator : public SimulatedClient {
                 std::vector<registry::Grant> others);
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   // As its last action, it removes a name and permanently drops that registry.
   void Rest() override;
@@ -45,9 +46,7 @@ class Administrator : public SimulatedClient {
   SimNetwork* const network_;
   const bool closes_;
   const std::vector<registry::Grant> others_;
-  Turns turns_;
-  std::unique_ptr<registry::ClientLink> link_;
-  std::vector<NetworkInput> inbox_;
+  SimulatedProcess<registry::ClientLink> self_;
   // The operations to send, each after the response to the previous one.
   std::deque<registry::Operation> planned_;
   uint64_t plans_ = 0;

@@ -4,7 +4,6 @@
 #include <variant>
 
 #include "sim/clients/program_steps.h"
-#include "sim/clients/unread.h"
 #include "sim/world/random.h"
 
 namespace raregistry::sim {
@@ -24,20 +23,13 @@ BusyProgram::BusyProgram(ClientContext* context, Process process,
     : context_(context),
       process_(process),
       leadership_(std::move(leadership)),
-      turns_(context->seed, process, context->scheduler,
-             NodeClock(Instant(), 0, 0)) {}
+      self_(context->seed, process, context->scheduler, context->network) {}
 
 void BusyProgram::Start() {
   const raft::Duration slot =
       context_->distance.Lease(raft::Micros(kBusySlotUs));
   context_->scheduler->After(slot.value(),
                              {SimEvent::Kind::kRestart, process_});
-}
-
-void BusyProgram::OnNetworkInput(NetworkInput input) {
-  if (!life_.has_value()) return;
-  life_->inbox.push_back(std::move(input));
-  turns_.Request();
 }
 
 void BusyProgram::OnEvent(const SimEvent& event) {
@@ -51,8 +43,9 @@ void BusyProgram::OnEvent(const SimEvent& event) {
     if (!rests_ && context_->TakeStep(process_, StepKind::kAction, lives_)) {
       Begin();
     }
-  } else if (turns_.OnEvent(event)) {
-    RunTurn();
+  } else if (self_.TakesTurn(event)) {
+    self_.BeginTurn();
+    self_.EndTurn();
   }
 }
 
@@ -63,33 +56,21 @@ void BusyProgram::Begin() {
   options.client.nonce = "busy-program-" + std::to_string(lives_);
   options.client.session_ttl = kBusyLease;
   options.client.seed = draws.Next();
-  turns_.NewLife();
-  context_->network->StartProcess(process_);
   life_ = Life{.leadership = leadership_(),
                .answers_left = static_cast<uint64_t>(draws.Between(10, 50))};
-  life_->link = std::make_unique<registry::ProgramLink>(
-      options, context_->network->transport(process_), turns_.Read(),
-      [this](const registry::ProgramEffect& effect) { OnTold(effect); });
-  life_->link->SetObserver([this](const registry::ProgramEvent& event,
-                                  const registry::ProgramEffects& effects) {
+  self_.Begin(options, [this](const registry::ProgramEffect& effect) {
+    OnTold(effect);
+  });
+  self_->SetObserver([this](const registry::ProgramEvent& event,
+                            const registry::ProgramEffects& effects) {
     Observe(event, effects);
   });
-  life_->link->Do(registry::HoldName{.held = registry::HeldId(1),
-                                     .registry = kBusyRegistry,
-                                     .key = Key(),
-                                     .value = int64_t{0},
-                                     .deadline = turns_.Read() + kBusyLease});
-  turns_.Request();
-}
-
-void BusyProgram::RunTurn() {
-  registry::ProgramLink& link = *life_->link;
-  link.OnTime(turns_.Read());
-  for (const NetworkInput& input : std::exchange(life_->inbox, {})) {
-    Dispatch(input, &link);
-  }
-  link.OnTurnEnd();
-  turns_.SetDeadline(link.NextDeadline());
+  self_->Do(registry::HoldName{.held = registry::HeldId(1),
+                               .registry = kBusyRegistry,
+                               .key = Key(),
+                               .value = int64_t{0},
+                               .deadline = self_.now() + kBusyLease});
+  self_.Wake();
 }
 
 void BusyProgram::OnTold(const registry::ProgramEffect& effect) {
@@ -108,13 +89,13 @@ void BusyProgram::OnTold(const registry::ProgramEffect& effect) {
   Draws draws(context_->seed, Stream::kOperation, process_, lives_);
   const bool stopped = draws.Chance(500'000);
   const int64_t after_us = 1 + draws.Exponential(stopped ? 20'000 : 2'000);
-  if (stopped) turns_.Pause(context_->scheduler->now() + after_us + 1);
+  if (stopped) self_.Pause(after_us + 1);
   context_->scheduler->After(after_us,
                              {SimEvent::Kind::kClient, process_, lives_});
 }
 
 void BusyProgram::Write() {
-  life_->link->Do(
+  self_->Do(
       registry::AskAboutName{.question = registry::QuestionId(++life_->writes),
                              .registry = kBusyRegistry,
                              .key = Key(),
@@ -123,7 +104,7 @@ void BusyProgram::Write() {
                                  .key = Key(),
                                  .change = registry::AddValue{1},
                                  .any_owner = true}),
-                             .deadline = turns_.Read() + kBusyLease});
+                             .deadline = self_.now() + kBusyLease});
 }
 
 void BusyProgram::Observe(const registry::ProgramEvent& event,
@@ -161,7 +142,7 @@ void BusyProgram::Kill() {
   if (!life_.has_value()) return;
   const Life& life = *life_;
   context_->Narrate(process_, "is killed");
-  const bool unread = KillWithInbox(context_->network, process_, life.inbox);
+  const bool unread = self_.Die(Death::kKill);
   ++counts_.killed;
   if (life.answers_left == 0 && life.leadership.has_value() &&
       !life.disturbed && life.dials.empty() && life.keep_alives.empty() &&
@@ -172,7 +153,6 @@ void BusyProgram::Kill() {
                          .unread = unread});
   }
   life_.reset();
-  turns_.Die();
 }
 
 void BusyProgram::Judge() {

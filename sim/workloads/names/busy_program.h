@@ -19,7 +19,6 @@
 #include "raft/base/fields.h"
 #include "registry/program/program_link.h"
 #include "sim/clients/simulated_client.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -39,7 +38,9 @@ class BusyProgram : public SimulatedClient {
   BusyProgram(ClientContext* context, Process process, Leadership leadership);
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   void Rest() override { rests_ = true; }
   Finding Unsettled() override;
@@ -47,8 +48,6 @@ class BusyProgram : public SimulatedClient {
 
  private:
   struct Life {
-    std::unique_ptr<registry::ProgramLink> link;
-    std::vector<NetworkInput> inbox;
     std::optional<uint64_t> leadership;  // When it began.
     registry::SessionId session;         // Once it holds its name.
     uint64_t writes = 0;
@@ -66,7 +65,6 @@ class BusyProgram : public SimulatedClient {
   };
 
   void Begin();
-  void RunTurn();
   void OnTold(const registry::ProgramEffect& effect);
   void Observe(const registry::ProgramEvent& event,
                const registry::ProgramEffects& effects);
@@ -78,7 +76,7 @@ class BusyProgram : public SimulatedClient {
   ClientContext* const context_;
   const Process process_;
   const Leadership leadership_;
-  Turns turns_;
+  SimulatedProcess<registry::ProgramLink> self_;
   uint64_t lives_ = 0;
   std::optional<Life> life_;
   std::vector<Expected> expected_;

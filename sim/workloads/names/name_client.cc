@@ -7,7 +7,6 @@
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
 #include "sim/clients/program_steps.h"
-#include "sim/clients/unread.h"
 #include "sim/scenario/workloads.h"
 #include "sim/workloads/names/identity_rules.h"
 
@@ -30,13 +29,6 @@ registry::CallsOptions SmallBounds(Draws* draws) {
   return bounds;
 }
 
-NodeClock DrawClock(uint64_t seed, Process process) {
-  Draws draws(seed, Stream::kClock, process);
-  const int64_t offset = draws.Between(0, 1'000'000'000);
-  const int64_t rate = draws.Between(-kClockRateMaxPpm, kClockRateMaxPpm);
-  return NodeClock(Instant(), offset, rate);
-}
-
 }  // namespace
 
 NameClient::NameClient(ClientContext* context, Process process,
@@ -50,30 +42,30 @@ NameClient::NameClient(ClientContext* context, Process process,
       rules_(rules),
       ledger_(ledger),
       options_(options),
-      turns_(seed_, process, scheduler_, DrawClock(seed_, process)) {}
+      self_(seed_, process, scheduler_, network_,
+            DrawProcessClock(seed_, process)) {}
 
 void NameClient::Start() {
   network_->Listen(process_, registry::Listener::kClient,
                    HostAddress(process_));
   Draws draws(seed_, Stream::kClient, process_);
-  scheduler_->After(draws.Between(0, 200'000),
-                    {SimEvent::Kind::kRestart, process_, life_});
+  self_.RestartAfter(draws.Between(0, 200'000));
   scheduler_->After(kActionGapUs, {SimEvent::Kind::kClient, process_});
 }
 
 std::string NameClient::Life() const {
   return std::to_string(process_) + "." +
-         std::to_string(life_ + (up() ? 0 : 1));
+         std::to_string(self_.life() + (up() ? 0 : 1));
 }
 
 void NameClient::Begin() {
   registry::ClientOptions options;
   options.life = Life();
-  ++life_;
-  Draws draws(seed_, Stream::kClient, process_, life_);
+  const uint64_t life = self_.life() + 1;
+  Draws draws(seed_, Stream::kClient, process_, life);
   options.endpoints = context_->endpoints;
   options.nonce =
-      "names-" + std::to_string(process_) + "-" + std::to_string(life_);
+      "names-" + std::to_string(process_) + "-" + std::to_string(life);
   options.identity = {.machine = "m" + std::to_string(process_),
                       .program = "p" + options.life};
   options.read_identities = true;
@@ -92,27 +84,24 @@ void NameClient::Begin() {
   reconnect_ = options.attempt_timeout + options.dial_timeout.value() +
                options.backoff_max.value();
   began_after_format_ = !ledger_->CanJudge("view_goes_on");
-  turns_.NewLife();
-  network_->StartProcess(process_);
-  link_ = std::make_unique<registry::ProgramLink>(
+  self_.Begin(
       registry::ProgramOptions{options, options_.small
                                             ? SmallBounds(&draws)
                                             : registry::CallsOptions()},
-      network_->transport(process_), turns_.Read(),
       [this](registry::ProgramEffect effect) { OnTold(std::move(effect)); });
   if (!options_.own_calls || (options.seed >> 20) % 2 == 0) {
-    link_->KeepOwnCallsOnSocket();
+    self_->KeepOwnCallsOnSocket();
   }
-  link_->SetObserver([this](const registry::ProgramEvent& event,
+  self_->SetObserver([this](const registry::ProgramEvent& event,
                             const registry::ProgramEffects& effects) {
     Observe(event, effects);
   });
   const auto tell = [this](registry::ProgramEvent event) {
-    link_->Do(std::move(event));
+    self_->Do(std::move(event));
   };
-  serving_ =
-      std::make_unique<SimulatedServers>(seed_, process_, life_, scheduler_,
-                                         rules_, tell, /*quick=*/options_.race);
+  serving_ = std::make_unique<SimulatedServers>(seed_, process_, self_.life(),
+                                                scheduler_, rules_, tell,
+                                                /*quick=*/options_.race);
   watching_ = std::make_unique<SimulatedViews>(
       ledger_, tell,
       [this](std::string_view checker, const std::string& text) {
@@ -129,29 +118,23 @@ void NameClient::Begin() {
   if (options_.operators) {  // watch as registryctl does
     watching_->Watch(kClosed, std::nullopt, /*paced=*/false);
   }
-  turns_.Request();
-}
-
-void NameClient::OnNetworkInput(NetworkInput input) {
-  if (!up()) return;
-  inbox_.push_back(std::move(input));
-  turns_.Request();
+  self_.Wake();
 }
 
 void NameClient::OnEvent(const SimEvent& event) {
   switch (event.kind) {
     case SimEvent::Kind::kTurn:
     case SimEvent::Kind::kWake:
-      if (turns_.OnEvent(event)) RunTurn();
+      if (self_.TakesTurn(event)) RunTurn();
       return;
     case SimEvent::Kind::kRestart:
-      if (!up() && event.arg == life_) Begin();
+      if (self_.MustRestart(event)) Begin();
       return;
     case SimEvent::Kind::kClient: {
       if (event.arg != 0) {
-        if (!up() || event.arg / kRunsOfALife != life_) return;
+        if (!up() || event.arg / kRunsOfALife != self_.life()) return;
         serving_->OnOver(event.arg % kRunsOfALife);
-        return turns_.Request();
+        return self_.Wake();
       }
       if (rests_) return;
       Draws draws(seed_, Stream::kOperation, process_, ++actions_);
@@ -160,7 +143,7 @@ void NameClient::OnEvent(const SimEvent& event) {
         return;
       }
       act_due_ = true;
-      return turns_.Request();
+      return self_.Wake();
     }
     default:
       CHECK(false);
@@ -168,37 +151,35 @@ void NameClient::OnEvent(const SimEvent& event) {
 }
 
 void NameClient::RunTurn() {
-  const raft::Time now = turns_.Read();
+  const raft::Time now = self_.now();
   // The program removes its mark, so that it also notices its next fault.
   if (context_->hit.erase(process_) > 0) {
     last_fault_ = now;
     recovered_at_.reset();
   }
-  link_->OnTime(now);
+  self_->OnTime(now);
   // After a pause, the program first reads the input that arrived meanwhile.
   const raft::Time before = std::exchange(last_turn_, now);
   const raft::Time due = now - before < registry::kOverslept ? now : before;
   if (serving_->open_calls() > 0) Judged("answer_in_time");
   if (serving_->IsLate(due)) Wrong("answer_in_time", "waits for a reply");
-  for (const NetworkInput& input : std::exchange(inbox_, {})) {
-    Dispatch(input, link_.get());
-  }
+  self_.ReadInput();
   if (std::exchange(act_due_, false) && !ends_by_.has_value()) Act();
   ResumeUpdates(now);
   serving_->Work(now);
-  link_->OnTurnEnd();
-  if (link_->program().ended()) {
+  self_->OnTurnEnd();
+  if (self_->program().ended()) {
     ++seen_.ended;
-    Die(/*down_us=*/1'000);
-    network_->KillProcess(process_);
+    self_.Disconnect();  // After an orderly exit, its connections are closed.
+    Die(Death::kKillCleanly, /*down_us=*/1'000);
     return ReportFate(ProgramFate::kEnded, 0);
   }
   if (ends_by_.has_value() && now >= *ends_by_) {
     Wrong("answer_in_time", "does not end");
   }
-  turns_.SetDeadline(std::min(
-      {link_->NextDeadline(), serving_->NextDeadline(),
-       paused_.empty() ? raft::Time::Never() : paused_.begin()->first}));
+  self_.Sleep(std::min(serving_->NextDeadline(), paused_.empty()
+                                                     ? raft::Time::Never()
+                                                     : paused_.begin()->first));
   for (const auto& [id, holding] : holdings_) {
     if (holding.state != Holding::State::kAsked || now < holding.deadline) {
       continue;
@@ -232,7 +213,7 @@ void NameClient::CheckRemovals() {
 bool NameClient::Believes(const Holding& holding) const {
   return up() && holding.state == Holding::State::kHeld &&
          holding.session == SessionOf(holding).session &&
-         turns_.Read() < SessionOf(holding).valid_until;
+         self_.now() < SessionOf(holding).valid_until;
 }
 
 void NameClient::OnSession(const registry::SessionSeen& seen) {
@@ -244,7 +225,7 @@ void NameClient::OnSession(const registry::SessionSeen& seen) {
       seen.valid_until > last_fault_ + lease_) {
     recovered_at_ = scheduler_->now() + reconnect_.value();
   }
-  serving_->OnSession(seen, turns_.Read());
+  serving_->OnSession(seen, self_.now());
 }
 
 void NameClient::OnTold(registry::ProgramEffect effect) {
@@ -273,11 +254,11 @@ void NameClient::OnTold(registry::ProgramEffect effect) {
   } else if (const auto* back = std::get_if<registry::TakeBack>(&effect)) {
     serving_->OnTakeBack(back->held);
   } else if (std::holds_alternative<registry::Listen>(effect)) {
-    link_->Do(registry::Listening{.address = HostAddress(process_)});
+    self_->Do(registry::Listening{.address = HostAddress(process_)});
   } else if (const auto* judge = std::get_if<registry::JudgeProgram>(&effect)) {
     const bool gone = options_.is_gone(judge->life);
     seen_.gone_found += gone;
-    link_->Do(registry::ProgramJudged{judge->session, gone});
+    self_->Do(registry::ProgramJudged{judge->session, gone});
   } else if (const auto* news = std::get_if<registry::ViewResponse>(&effect)) {
     watching_->OnNews(*news);
   } else if (const auto* gone =
@@ -293,7 +274,7 @@ void NameClient::OnTold(registry::ProgramEffect effect) {
 
 void NameClient::Observe(const registry::ProgramEvent& event,
                          const registry::ProgramEffects& effects) {
-  RecordProgramStep(*context_, process_, life_, event, effects);
+  RecordProgramStep(*context_, process_, self_.life(), event, effects);
   if (const auto* received = std::get_if<registry::MessageReceived>(&event)) {
     rules_->Receive(received->text);
     const bool runs = std::ranges::any_of(effects, [](const auto& effect) {
@@ -459,7 +440,7 @@ std::string NameClient::WhyKept(size_t programs, size_t lives) const {
   const size_t names = std::ranges::count_if(holdings_, [](const auto& entry) {
     return entry.second.state != Holding::State::kLost;
   });
-  const registry::Program& program = link_->program();
+  const registry::Program& program = self_->program();
   if (program.names().size() != names) {
     return "has " + std::to_string(program.names().size()) + " names, and " +
            std::to_string(names) + " are held";
@@ -505,10 +486,10 @@ std::string NameClient::WhyKept(size_t programs, size_t lives) const {
   // The bound covers outgoing connections to members and programs, by address,
   // and incoming connections with their hello timers and their programs.
   if (why.empty()) {
-    why = kept("connections", link_->entries(), 2 * (programs + 4));
+    why = kept("connections", self_->entries(), 2 * (programs + 4));
   }
   if (why.empty()) {
-    why = kept("callers", link_->receiver().entries(), 3 * lives);
+    why = kept("callers", self_->receiver().entries(), 3 * lives);
   }
   return why;
 }
@@ -521,7 +502,7 @@ Finding NameClient::Unsettled() {
     return {"answer_in_time", Name() + " has no result of an update"};
   }
   watching_->TakeMore();
-  turns_.Request();
+  self_.Wake();
   const std::string why = watching_->WhyUntrue(context_->state());
   if (why.empty()) return {};
   return {"view_is_true", Name() + " " + why};
@@ -541,22 +522,15 @@ void NameClient::Count(Counters* counters) const {
 
 void NameClient::Crash(bool power, int64_t down_us) {
   if (!up()) return;
-  if (power) {
-    network_->PowerOff(process_);
-  } else {
-    KillWithInbox(network_, process_, inbox_);
-  }
-  Die(down_us);
+  Die(power ? Death::kPowerLoss : Death::kKill, down_us);
   ReportFate(power ? ProgramFate::kLostPower : ProgramFate::kKilled, down_us);
 }
 
-// After an orderly exit, the program has already closed its connections.
-void NameClient::Die(int64_t down_us) {
-  link_.reset();
+void NameClient::Die(Death death, int64_t down_us) {
+  self_.Die(death);
   serving_.reset();
   watching_.reset();
   ends_by_.reset();
-  inbox_.clear();
   for (registry::SessionSeen& seen : sessions_now_) seen = {};
   sessions_.clear();
   holdings_.clear();
@@ -566,20 +540,19 @@ void NameClient::Die(int64_t down_us) {
   paused_.clear();
   confirmations_.clear();
   act_due_ = false;
-  turns_.Die();
-  scheduler_->After(down_us, {SimEvent::Kind::kRestart, process_, life_});
+  self_.RestartAfter(down_us);
 }
 
 void NameClient::Pause(int64_t length_us) {
   if (!up()) return;
-  turns_.Pause(scheduler_->now() + length_us);
+  self_.Pause(length_us);
   ReportFate(ProgramFate::kPaused, length_us);
 }
 
 void NameClient::Rest() {
   rests_ = true;
-  if (up()) return turns_.Resume();
-  scheduler_->After(1, {SimEvent::Kind::kRestart, process_, life_});
+  if (up()) return self_.turns().Resume();
+  self_.RestartAfter(1);
 }
 
 }  // namespace raregistry::sim

@@ -29,7 +29,6 @@
 #include "sim/world/random.h"
 #include "sim/world/scheduler.h"
 #include "sim/world/sim_network.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -100,7 +99,9 @@ class NameClient : public EmbeddingProgram {
              const Ledger* ledger, const NameClientOptions& options);
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   void Crash(bool power, int64_t down_us) override;
   void Pause(int64_t length_us) override;
@@ -123,10 +124,10 @@ class NameClient : public EmbeddingProgram {
   std::string WhyKept(size_t programs, size_t lives) const;
 
   std::string Name() const { return "client " + std::to_string(process_); }
-  uint64_t life() const { return life_; }
+  uint64_t life() const { return self_.life(); }
   // Whether `holding` says that it is held, now.
   bool Believes(const Holding& holding) const;
-  bool up() const override { return link_ != nullptr; }
+  bool up() const override { return self_.up(); }
   const std::map<registry::HeldId, Holding>& holdings() const {
     return holdings_;
   }
@@ -160,7 +161,7 @@ class NameClient : public EmbeddingProgram {
   bool OnUpdateAnswer(const registry::RequestCompleted& answered);
 
   raft::Time DeadlineIn(int64_t ms) const {
-    return turns_.Read() + context_->distance.Timeout(raft::Millis(ms));
+    return self_.now() + context_->distance.Timeout(raft::Millis(ms));
   }
   void CheckRemovals();
   void Begin();
@@ -173,7 +174,7 @@ class NameClient : public EmbeddingProgram {
   void CallServer(Draws* draws, const std::string& key);
   // The program exits normally, after delivering its promised messages.
   void End(Draws* draws);
-  void Die(int64_t down_us);
+  void Die(Death death, int64_t down_us);
   void Hold(Draws* draws, const std::string& registry, bool unique,
             const std::string& key, bool lock);
   void Update(Holding* holding);
@@ -208,13 +209,10 @@ class NameClient : public EmbeddingProgram {
   CallRules* const rules_;
   const Ledger* const ledger_;
   const NameClientOptions options_;
-  Turns turns_;
-  std::unique_ptr<registry::ProgramLink> link_;
-  std::unique_ptr<SimulatedServers> serving_;  // as long as link_
+  SimulatedProcess<registry::ProgramLink> self_;
+  std::unique_ptr<SimulatedServers> serving_;  // as long as the life
   std::unique_ptr<SimulatedViews> watching_;   // likewise
   std::optional<raft::Time> ends_by_;          // it has begun to end
-  std::vector<NetworkInput> inbox_;
-  uint64_t life_ = 0;
   uint64_t actions_ = 0;
   raft::Time last_turn_;
   raft::Duration lease_;

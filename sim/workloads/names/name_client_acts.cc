@@ -14,7 +14,7 @@ using registry::QuestionId;
 // One step of the program: it takes a name, changes its value, gives it back,
 // or looks it up.
 void NameClient::Act() {
-  Draws draws(seed_, Stream::kOperation, process_, life_, actions_);
+  Draws draws(seed_, Stream::kOperation, process_, self_.life(), actions_);
   watching_->TakeMore();
   if (options_.cancels_monitors) watching_->CancelMonitors(actions_);
   if (rests_) {
@@ -121,7 +121,7 @@ void NameClient::Serve(Draws* draws, const std::string& key, bool waits) {
                                    : DeadlineIn(draws->Between(30, 1'200));
   holdings_.emplace(holding.id, holding);
   serving_->Add(holding.id, key);
-  link_->Do(registry::HoldName{.held = holding.id,
+  self_->Do(registry::HoldName{.held = holding.id,
                                .registry = kServers,
                                .key = key,
                                .value = holding.value,
@@ -137,15 +137,15 @@ void NameClient::CallServer(Draws* draws, const std::string& key) {
 }
 
 void NameClient::End(Draws* draws) {
-  const raft::Time now = turns_.Read();
+  const raft::Time now = self_.now();
   ends_by_ = now + raft::Millis(draws->Between(200, 3'000));
   for (uint64_t n = draws->Below(4); n > 0; --n) {
     serving_->Call(ServerKey(draws->Below(kServerKeys)), *ends_by_,
                    /*promised=*/true);
   }
-  link_->Do(registry::EndWaits{});
+  self_->Do(registry::EndWaits{});
   serving_->RemoveAll();
-  link_->Do(registry::EndProgram{*ends_by_});
+  self_->Do(registry::EndProgram{*ends_by_});
 }
 
 std::string NameClient::WhyNotServed(const std::vector<std::string>& servers) {
@@ -156,7 +156,7 @@ std::string NameClient::WhyNotServed(const std::vector<std::string>& servers) {
   if (std::exchange(last_calls_, true) && why.empty()) return "";
   serving_->ForgetReplies();
   act_due_ = true;
-  turns_.Request();
+  self_.Wake();
   return "begins; " + why;
 }
 
@@ -172,7 +172,7 @@ void NameClient::Hold(Draws* draws, const std::string& registry, bool unique,
   holding.value = int64_t{process_} * 1'000'000 + ++last_value_;
   holding.deadline = DeadlineIn(draws->Between(30, 1'200));
   holdings_.emplace(holding.id, holding);
-  link_->Do(registry::HoldName{.held = holding.id,
+  self_->Do(registry::HoldName{.held = holding.id,
                                .registry = registry,
                                .kind = KindOf(unique),
                                .key = key,
@@ -184,13 +184,13 @@ void NameClient::Hold(Draws* draws, const std::string& registry, bool unique,
 
 void NameClient::Update(Holding* holding) {
   holding->value = int64_t{process_} * 1'000'000 + ++last_value_;
-  link_->Do(registry::UpdateName{holding->id, holding->value});
+  self_->Do(registry::UpdateName{holding->id, holding->value});
 }
 
 void NameClient::Release(HeldId id) {
   holdings_.erase(id);
   released_.emplace(id, HeldId(last_held_));
-  link_->Do(registry::ReleaseName{id});
+  self_->Do(registry::ReleaseName{id});
   serving_->Remove(id, registry::StopCause::kReleased);
 }
 
@@ -205,7 +205,7 @@ void NameClient::Ask(const Holding& holding, bool released) {
                                         .unique = holding.unique,
                                         .asked = scheduler_->now()});
   const std::string& registry = holding.registry;
-  link_->Do(registry::AskAboutName{
+  self_->Do(registry::AskAboutName{
       .question = question,
       .registry = registry,
       .kind = KindOf(holding.unique),

@@ -13,7 +13,7 @@ namespace raregistry::sim {
 using registry::AtomicUpdate;
 
 void NameClient::ActOnValues(Draws* draws) {
-  const raft::Time now = turns_.Read();
+  const raft::Time now = self_.now();
   const raft::Time deadline = now + raft::Millis(draws->Between(20, 1'500));
   if (draws->Chance(500'000)) {
     // Several at once, as from several threads.
@@ -40,13 +40,13 @@ void NameClient::ActOnValues(Draws* draws) {
     holding.value = int64_t{process_} * 1'000'000 + ++last_value_;
     const registry::QuestionId question(++last_question_);
     confirmations_.emplace(question, holding.value);
-    link_->Do(
+    self_->Do(
         registry::ConfirmUpdate{holding.id, holding.value, question, deadline});
   }
 }
 
 void NameClient::Continue(Atomic update, AtomicUpdate::Next next) {
-  const raft::Time now = turns_.Read();
+  const raft::Time now = self_.now();
   if (const auto* compute = std::get_if<AtomicUpdate::Compute>(&next)) {
     const int64_t value = options_.updates->Compute(
         update.number, std::get<int64_t>(compute->current));
@@ -62,20 +62,20 @@ void NameClient::Continue(Atomic update, AtomicUpdate::Next next) {
   auto& request = std::get<AtomicUpdate::Request>(next);
   request.ask.question = registry::QuestionId(++last_question_);
   atomics_.emplace(request.ask.question, std::move(update));
-  if (request.not_before <= now) return link_->Do(std::move(request.ask));
+  if (request.not_before <= now) return self_->Do(std::move(request.ask));
   paused_.emplace(request.not_before, std::move(request.ask));
 }
 
 void NameClient::ResumeUpdates(raft::Time now) {
   while (!paused_.empty() && paused_.begin()->first <= now) {
-    link_->Do(std::move(paused_.extract(paused_.begin()).mapped()));
+    self_->Do(std::move(paused_.extract(paused_.begin()).mapped()));
   }
 }
 
 bool NameClient::OnUpdateAnswer(const registry::RequestCompleted& answered) {
   if (auto open = atomics_.extract(answered.question)) {
     AtomicUpdate::Next next =
-        open.mapped().machine.OnResult(answered.result, turns_.Read());
+        open.mapped().machine.OnResult(answered.result, self_.now());
     Continue(std::move(open.mapped()), std::move(next));
     return true;
   }

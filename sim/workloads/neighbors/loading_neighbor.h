@@ -99,7 +99,7 @@ class LoadingNeighbor : public Neighbor {
 
   void Begin() override {
     for (uint64_t held = 1; held <= kNames; ++held) {
-      link_->Do(registry::HoldName{.held = registry::HeldId(held),
+      self_->Do(registry::HoldName{.held = registry::HeldId(held),
                                    .registry = kSharedNames,
                                    .key = Name(held),
                                    .deadline = raft::Time::Never(),
@@ -113,7 +113,7 @@ class LoadingNeighbor : public Neighbor {
     if (now < *since_) return raft::Time::Never();
     while (subscribed_ < load_.subscriptions) {
       ++subscribed_;
-      link_->Do(registry::Subscribe{registry::SubscriptionId(subscribed_),
+      self_->Do(registry::Subscribe{registry::SubscriptionId(subscribed_),
                                     kSharedType, Key(subscribed_), "get",
                                     Padded(absl::StrCat("100 ", subscribed_))});
     }
@@ -132,7 +132,7 @@ class LoadingNeighbor : public Neighbor {
     if (kind == kCalls) {
       const int64_t us =
           draws_.Between(load_.handler_us / 2, load_.handler_us * 3 / 2);
-      return link_->Do(
+      return self_->Do(
           registry::StartMessage{.message = registry::MessageId(number),
                                  .registry = kSharedType,
                                  .key = Key(number),
@@ -153,7 +153,7 @@ class LoadingNeighbor : public Neighbor {
                                .key = Key(number),
                                .value = Padded(std::to_string(number))});
     }
-    link_->Do(std::move(ask));
+    self_->Do(std::move(ask));
   }
 
   void OnEffect(registry::ProgramEffect effect) override {
@@ -164,7 +164,7 @@ class LoadingNeighbor : public Neighbor {
       OnResult(done->question.value() % kKinds, registry::ErrorOf(done->result),
                registry::CauseOf(done->result).detail);
     } else if (std::holds_alternative<registry::NameHeld>(effect)) {
-      if (++held_ == kNames) since_ = turns_.Read() + load_.delay;
+      if (++held_ == kNames) since_ = self_.now() + load_.delay;
     } else if (const auto* lost = std::get_if<registry::NameLost>(&effect)) {
       if (is_modest()) ReportLoss("has lost a name: " + lost->detail);
     } else if (std::holds_alternative<registry::SubscriptionChanged>(effect)) {
@@ -188,7 +188,7 @@ class LoadingNeighbor : public Neighbor {
   void CheckLeases(raft::Time now) {
     context_->violations->Judged("neighbor_keeps_names");
     for (size_t session = 0; session < kNames; ++session) {
-      if (link_->program().client().session_valid_until(session) <= now) {
+      if (self_->program().client().session_valid_until(session) <= now) {
         ReportLoss("could not renew a lease in time");
       }
     }

@@ -16,7 +16,6 @@
 #include "sim/clients/program_steps.h"
 #include "sim/clients/simulated_client.h"
 #include "sim/world/random.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -36,8 +35,7 @@ class Neighbor : public SimulatedClient {
         process_(process),
         account_(std::move(account)),
         draws_(context->seed, Stream::kOperation, process),
-        turns_(context->seed, process, context->scheduler,
-               NodeClock(Instant(), 0, 0)),
+        self_(context->seed, process, context->scheduler, context->network),
         ready_(ready),
         actors_(actors) {}
 
@@ -50,19 +48,14 @@ class Neighbor : public SimulatedClient {
   }
   Process process() const { return process_; }
   void Kill(int64_t down_us) {
-    if (link_ == nullptr) return;
-    context_->network->KillProcess(process_);
-    link_.reset();
-    inbox_.clear();
-    turns_.Die();
+    if (!self_.up()) return;
+    self_.Die(Death::kKillCleanly);
     down_until_ = context_->scheduler->now() + down_us;
     OnDeath();
     // After Rest, no tick would restart it.
     if (!ticks_) Start();
   }
-  void Pause(int64_t length_us) {
-    turns_.Pause(context_->scheduler->now() + length_us);
-  }
+  void Pause(int64_t length_us) { self_.Pause(length_us); }
 
   void Start() override {
     ticks_ = true;
@@ -70,19 +63,17 @@ class Neighbor : public SimulatedClient {
                                {SimEvent::Kind::kClient, process_});
   }
   void OnNetworkInput(NetworkInput input) override {
-    if (link_ == nullptr) return;
-    inbox_.push_back(std::move(input));
-    turns_.Request();
+    self_.OnNetworkInput(std::move(input));
   }
   void OnEvent(const SimEvent& event) override {
     if (event.kind != SimEvent::Kind::kClient) {
-      if (turns_.OnEvent(event)) RunTurn();
-    } else if (link_ != nullptr ||
+      if (self_.TakesTurn(event)) RunTurn();
+    } else if (self_.up() ||
                (*ready_ && context_->scheduler->now() >= down_until_)) {
-      if (link_ == nullptr) Connect();
+      if (!self_.up()) Connect();
       ticks_ = false;
       if (!rests_) Start();
-      turns_.Request();
+      self_.Wake();
     } else {
       Start();
     }
@@ -100,8 +91,7 @@ class Neighbor : public SimulatedClient {
   const Process process_;
   const std::string account_;
   Draws draws_;
-  Turns turns_;
-  std::unique_ptr<registry::ProgramLink> link_;
+  SimulatedProcess<registry::ProgramLink> self_;
   bool rests_ = false;
 
  private:
@@ -114,35 +104,26 @@ class Neighbor : public SimulatedClient {
          .seed = raft::Mix(context_->seed, process_)});
     options.client.session_ttl = lease_;
     options.actors.lease = std::min(options.actors.lease, lease_);
-    ++life_;
     if (!program_.empty()) {
-      options.client.nonce += "-" + std::to_string(life_);
+      options.client.nonce += "-" + std::to_string(self_.life() + 1);
       options.client.identity = {.machine = "c" + std::to_string(process_),
                                  .program = program_};
       options.client.name = DisplayName(options.client.identity);
       options.actors.reports = true;
     }
-    turns_.NewLife();
-    context_->network->StartProcess(process_);
+    self_.Begin(options, [this](registry::ProgramEffect one) {
+      OnEffect(std::move(one));
+    });
     context_->network->SetSecret(process_, SecretOfNeighbor(account_));
-    link_ = std::make_unique<registry::ProgramLink>(
-        options, context_->network->transport(process_), turns_.Read(),
-        [this](registry::ProgramEffect one) { OnEffect(std::move(one)); });
-    link_->SetObserver([this](const auto& event, const auto& effects) {
-      RecordProgramStep(*context_, process_, life_, event, effects);
+    self_->SetObserver([this](const auto& event, const auto& effects) {
+      RecordProgramStep(*context_, process_, self_.life(), event, effects);
     });
     Begin();
   }
 
   void RunTurn() {
-    const raft::Time now = turns_.Read();
-    link_->OnTime(now);
-    for (const NetworkInput& input : std::exchange(inbox_, {})) {
-      Dispatch(input, link_.get());
-    }
-    const raft::Time next = Work(now);
-    link_->OnTurnEnd();
-    turns_.SetDeadline(std::min(next, link_->NextDeadline()));
+    self_.BeginTurn();
+    self_.EndTurn(Work(self_.now()));
   }
 
   const bool* const ready_;
@@ -151,9 +132,7 @@ class Neighbor : public SimulatedClient {
   raft::Duration lease_ = raft::Millis(2'000);
   int64_t tick_max_us_ = 20'000;
   bool ticks_ = false;  // a tick is scheduled
-  uint64_t life_ = 0;
   Instant down_until_;
-  std::vector<NetworkInput> inbox_;
 };
 
 }  // namespace raregistry::sim

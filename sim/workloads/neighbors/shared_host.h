@@ -92,8 +92,8 @@ class SharedHost : public Neighbor {
   void Exit() {
     exits_ = true;
     accepts_ = false;
-    drain_at_ = turns_.Read();
-    turns_.Request();
+    drain_at_ = self_.now();
+    self_.Wake();
   }
   // The program has ended, or a handler has crashed it. The workload kills it.
   bool must_die() const { return must_die_; }
@@ -115,7 +115,7 @@ class SharedHost : public Neighbor {
   std::string Address() const { return "c" + std::to_string(process_) + ":1"; }
 
   void Begin() override {
-    link_->Do(
+    self_->Do(
         registry::HostActors{.host = kHosting,
                              .type = kSharedType,
                              .durable = true,
@@ -123,7 +123,7 @@ class SharedHost : public Neighbor {
                              .methods = {"get", "work", "other"},
                              .delivery_threads = options_.delivery_threads});
     if (options_.drains_after.has_value()) {
-      drain_at_ = turns_.Read() + *options_.drains_after;
+      drain_at_ = self_.now() + *options_.drains_after;
     }
   }
 
@@ -138,18 +138,18 @@ class SharedHost : public Neighbor {
 
   raft::Time Work(raft::Time now) override {
     if (drained_ && std::exchange(exits_, false)) {
-      link_->Do(registry::EndWaits{});
-      link_->Do(registry::EndProgram{now + raft::Millis(1'000)});
+      self_->Do(registry::EndWaits{});
+      self_->Do(registry::EndProgram{now + raft::Millis(1'000)});
     }
     if (now >= drain_at_) {
       drain_at_ = raft::Time::Never();
-      link_->Do(registry::DrainActors{kHosting});
+      self_->Do(registry::DrainActors{kHosting});
     }
     while (!running_.empty() && running_.begin()->first <= now) {
       auto [job, run] = std::move(running_.extract(running_.begin()).mapped());
       slots_.Finish(job);
       begun_.erase(job);
-      link_->Do(std::move(run));
+      self_->Do(std::move(run));
     }
     while (const std::optional<Job> job = slots_.Next()) BeginJob(*job, now);
     return running_.empty() ? raft::Time::Never() : running_.begin()->first;
@@ -165,7 +165,7 @@ class SharedHost : public Neighbor {
     });
     if (options_.reading_prefix.has_value() &&
         batch.key.starts_with(*options_.reading_prefix)) {
-      link_->Do(
+      self_->Do(
           registry::AskAboutName{.question = registry::QuestionId(job),
                                  .registry = kSharedNames,
                                  .key = batch.key,
@@ -178,7 +178,7 @@ class SharedHost : public Neighbor {
     }
     ++nested_calls_;
     slots_.Wait(job);
-    link_->Do(registry::StartMessage{.message = registry::MessageId(job),
+    self_->Do(registry::StartMessage{.message = registry::MessageId(job),
                                      .registry = kSharedType,
                                      .key = batch.key + kInnerSuffix,
                                      .text = "100",
@@ -189,8 +189,7 @@ class SharedHost : public Neighbor {
 
   void Execute(Job job, std::string failure) {
     const Begun& begun = begun_.at(job);
-    TimedActor actor(begun.batch, begun.since, turns_.Read(),
-                     std::move(failure));
+    TimedActor actor(begun.batch, begun.since, self_.now(), std::move(failure));
     registry::BatchRun run = ExecuteBatch(begun.batch, &actor);
     running_.emplace(actor.Now(), std::pair(job, std::move(run)));
   }
@@ -200,28 +199,28 @@ class SharedHost : public Neighbor {
       const Job job =
           slots_.Add(batch->is_delivery(), batch->tag, batch->nested);
       waiting_.emplace(job, std::move(*batch));
-      turns_.Request();
+      self_.Wake();
     } else if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
       slots_.Resume(done->message.value());
       Execute(done->message.value(), done->error == registry::Error::kOk
                                          ? ""
                                          : "its nested call: " + done->text);
-      turns_.Request();
+      self_.Wake();
     } else if (const auto* stop = std::get_if<registry::RunStop>(&effect)) {
-      link_->Do(registry::StopRun{stop->activation});
+      self_->Do(registry::StopRun{stop->activation});
     } else if (const auto* back = std::get_if<registry::RecallBatch>(&effect)) {
       Recall(back->activation);
     } else if (std::holds_alternative<registry::InspectHandlers>(effect)) {
-      link_->Do(Inspect());
+      self_->Do(Inspect());
     } else if (const auto* changed =
                    std::get_if<registry::ActorHostChanged>(&effect)) {
       accepts_ |= changed->state == registry::ActorHostState::kAccepting;
       drained_ |= changed->state == registry::ActorHostState::kDrained;
-      if (exits_) turns_.Request();
+      if (exits_) self_.Wake();
     } else if (std::holds_alternative<registry::ProgramEnded>(effect)) {
       must_die_ = true;
     } else if (std::holds_alternative<registry::Listen>(effect)) {
-      link_->Do(registry::Listening{.address = Address()});
+      self_->Do(registry::Listening{.address = Address()});
     }
   }
 
@@ -239,7 +238,7 @@ class SharedHost : public Neighbor {
     if (std::erase_if(waiting_, [id](const auto& one) {
           return one.second.activation == id;
         }) > 0) {
-      link_->Do(registry::BatchRun{.activation = id, .recalled = true});
+      self_->Do(registry::BatchRun{.activation = id, .recalled = true});
     }
   }
 

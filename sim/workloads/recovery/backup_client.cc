@@ -24,22 +24,15 @@ BackupClient::BackupClient(ClientContext* context, Process process,
       process_(process),
       rules_(rules),
       accounts_(accounts),
-      turns_(context->seed, process, context->scheduler,
-             NodeClock(Instant(), 0, 0)) {}
+      self_(context->seed, process, context->scheduler, context->network) {}
 
 void BackupClient::Start() {
   context_->scheduler->After(1, {SimEvent::Kind::kClient, process_});
 }
 
-void BackupClient::OnNetworkInput(NetworkInput input) {
-  if (attempt_ == nullptr) return;
-  attempt_->inbox.push_back(std::move(input));
-  turns_.Request();
-}
-
 void BackupClient::OnEvent(const SimEvent& event) {
   if (event.kind != SimEvent::Kind::kClient) {
-    if (turns_.OnEvent(event)) RunTurn();
+    if (self_.TakesTurn(event)) RunTurn();
     return;
   }
   if (settled_) return;
@@ -62,51 +55,44 @@ void BackupClient::Begin() {
   options.backoff_max = raft::Millis(200);
   options.seed = raft::Mix(context_->seed, process_, steps_);
   context_->distance.Adapt(&options);
-  turns_.NewLife();
-  SimNetwork* const network = context_->network;
-  network->StartProcess(process_);
+  self_.Begin(options);
   if (accounts_) {
-    network->SetSecret(process_, ConfiguredSecret(context_->seed, 0, 1));
+    context_->network->SetSecret(process_,
+                                 ConfiguredSecret(context_->seed, 0, 1));
   }
   attempt_ = std::make_unique<Attempt>();
   context_->ShowCall(process_, std::to_string(attempts_),
                      "backup from " + options.endpoints[0]);
-  attempt_->link = std::make_unique<registry::ClientLink>(
-      options, network->transport(process_), turns_.Read());
-  attempt_->link->SetCompletion(
+  self_->SetCompletion(
       [this](registry::CallId, const registry::CallResult& response) {
         attempt_->response = response;
-        turns_.Request();
+        self_.Wake();
       });
-  turns_.Request();
+  self_.Wake();
 }
 
 void BackupClient::RunTurn() {
   Attempt& attempt = *attempt_;
-  attempt.link->OnTime(turns_.Read());
-  for (const NetworkInput& input : std::exchange(attempt.inbox, {})) {
-    Dispatch(input, attempt.link.get());
-  }
+  self_.BeginTurn();
   if (attempt.requests == 0) {
     attempt.committed = context_->state().applied();
     Request(registry::Backup{});
   } else if (const auto response = std::exchange(attempt.response, {})) {
     if (!OnResponse(*response)) {
-      End();
-      return context_->network->KillProcess(process_);
+      self_.Disconnect();
+      return End(Death::kKillCleanly);
     }
   }
-  attempt.link->OnTurnEnd();
-  turns_.SetDeadline(attempt.link->NextDeadline());
+  self_.EndTurn();
 }
 
 void BackupClient::Request(const registry::Backup& request) {
   context_->trail->OnStep(context_->scheduler->now(), process_, request,
                           std::vector{attempt_->committed},
                           [this] { return "step " + std::to_string(steps_); });
-  attempt_->link->Call(
-      registry::CallId(++attempt_->requests), registry::ReadOperation(request),
-      turns_.Read() + context_->distance.Timeout(kBackupTimeout));
+  self_->Call(registry::CallId(++attempt_->requests),
+              registry::ReadOperation(request),
+              self_.now() + context_->distance.Timeout(kBackupTimeout));
 }
 
 bool BackupClient::OnResponse(const registry::CallResult& response) {
@@ -154,26 +140,21 @@ void BackupClient::Fail(const std::string& why) {
   context_->Narrate(process_, "gives up its backup: " + why);
 }
 
-void BackupClient::End() {
+void BackupClient::End(Death death) {
   attempt_.reset();
-  turns_.Die();
+  self_.Die(death);
 }
 
 // The next step starts a new process.
 void BackupClient::Crash(bool power, int64_t /*down_us*/) {
-  if (attempt_ == nullptr) return;
-  power ? context_->network->PowerOff(process_)
-        : context_->network->KillProcess(process_);
-  End();
+  if (self_.up()) End(power ? Death::kPowerLoss : Death::kKillCleanly);
 }
 
-void BackupClient::Pause(int64_t length_us) {
-  if (attempt_ != nullptr) turns_.Pause(context_->scheduler->now() + length_us);
-}
+void BackupClient::Pause(int64_t length_us) { self_.Pause(length_us); }
 
 void BackupClient::Rest() {
   rests_ = true;
-  if (attempt_ != nullptr) turns_.Resume();
+  if (attempt_ != nullptr) self_.turns().Resume();
 }
 
 Finding BackupClient::Unsettled() {

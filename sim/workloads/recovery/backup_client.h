@@ -16,7 +16,6 @@
 #include "registry/recovery/backup_file.h"
 #include "sim/clients/simulated_client.h"
 #include "sim/workloads/recovery/backup_rules.h"
-#include "sim/world/turns.h"
 
 namespace raregistry::sim {
 
@@ -37,7 +36,9 @@ class BackupClient : public FaultyClient {
                bool accounts);
 
   void Start() override;
-  void OnNetworkInput(NetworkInput input) override;
+  void OnNetworkInput(NetworkInput input) override {
+    self_.OnNetworkInput(std::move(input));
+  }
   void OnEvent(const SimEvent& event) override;
   void Crash(bool power, int64_t down_us) override;
   void Pause(int64_t length_us) override;
@@ -49,8 +50,6 @@ class BackupClient : public FaultyClient {
  private:
   // One run of the command.
   struct Attempt {
-    std::unique_ptr<registry::ClientLink> link;
-    std::vector<NetworkInput> inbox;
     std::optional<registry::CallResult> response;
     uint64_t requests = 0;
     raft::Index committed;  // At the first request.
@@ -64,13 +63,13 @@ class BackupClient : public FaultyClient {
   // Returns false if the attempt is over.
   bool OnResponse(const registry::CallResult& response);
   void Fail(const std::string& why);
-  void End();
+  void End(Death death);
 
   ClientContext* const context_;
   const Process process_;
   BackupRules* const rules_;
   const bool accounts_;
-  Turns turns_;
+  SimulatedProcess<registry::ClientLink> self_;
   std::unique_ptr<Attempt> attempt_;
   uint64_t steps_ = 0;
   uint64_t attempts_ = 0;  // They go to the nodes in turn.
