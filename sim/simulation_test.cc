@@ -2,12 +2,16 @@
 // written by hand, and loud when the disks lie.
 #include "sim/simulation.h"
 
+#include <map>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "gtest/gtest.h"
 #include "registry/checker/history/history.h"
 #include "sim/scenario/features.h"
+#include "sim/scenario/scenario_text.h"
+#include "sim/scenario/worlds.h"
 
 namespace raregistry::sim {
 namespace {
@@ -19,9 +23,11 @@ SimulationResult RunSeed(const SeedOptions& options) {
 }
 
 // The seed determines the nodes, their timing and their limits.
-SimulationResult RunInShape(uint64_t seed, const FaultPlan& plan) {
+SimulationResult RunInShape(uint64_t seed, const FaultPlan& plan,
+                            bool lease_only = false) {
   Scenario scenario = DrawScenario({.seed = seed, .seconds = 4, .plan = plan});
   DrawShape(seed, &scenario.config);
+  scenario.config.lease_only = lease_only;
   return Simulate(scenario);
 }
 
@@ -173,80 +179,41 @@ TEST(SimulationTest, ALeaderThatStopsHandsOver) {
   }
 }
 
-void ExpectSurvivedAlone(const Fault& fault) {
-  FaultPlan plan{.faults = {{900'000, fault}}, .heal_at_us = kHealUs};
-  const SimulationResult result = RunInShape(1 + fault.index(), plan);
-  EXPECT_EQ(Text(result), "") << ToText(plan);
-  EXPECT_EQ(CountOf(result.counts, "faults"), 1u);
+TEST(SimulationTest, EveryFaultAloneIsSurvived) {
+  for (const Fault& kind : AllFaultKinds()) {
+    const std::string line = std::string("at 900ms ") + FactsOf(kind).example;
+    const absl::StatusOr<ScenarioFile> file =
+        ParseScenario(line + "; workload writer");
+    ASSERT_TRUE(file.ok()) << line << ": " << file.status();
+    const Fault& example = file->scenario.plan.at(0);
+    EXPECT_EQ(NameOf(example), NameOf(kind));
+    const FaultPlan plan{.faults = {{900'000, example}}, .heal_at_us = kHealUs};
+    const SimulationResult result =
+        RunInShape(1 + kind.index(), plan, HasTrait<kNeedsLeaseOnly>(kind));
+    EXPECT_EQ(Text(result), "") << line;
+    EXPECT_EQ(CountOf(result.counts, "faults"), 1u) << line;
+  }
 }
 
-TEST(SimulationTest, EveryFaultAloneIsSurvived) {
-  const Victim leader{Victim::kLeader};
-  LinkProfile storm{.split = 500'000, .corrupt = 5'000};
-  storm.drop = storm.duplicate = storm.reorder = 100'000;
-  Draws draws(1, Stream::kFaults);
-  const std::vector<Fault> faults = {
-      Crash{
-          .victim = leader, .power = true, .down_us = 1, .crashes_in_boot = 3},
-      CrashAtEffect{leader, 7, true, 100'000},
-      CrashInDiskJob{leader, 3, 100'000},
-      PowerCut{200'000},
-      Pause{leader, 900'000},
-      SlowNode{leader, 20'000, 900'000},
-      SlowDisk{leader, 5'000, 900'000},
-      DiskStall{leader, 900'000},
-      SyncError{leader, 1},
-      ClockRate{leader, kClockRateMaxPpm, 900'000},
-      Partition{.with = leader,
-                .way = Partition::Way::kIn,
-                .block = SimNetwork::Block::kLose,
-                .length_us = 900'000},
-      Clog{0, 1, 900'000},
-      ResetLink{0, 1, SimNetwork::Reset::kFirstOnly, true},
-      BlackHole{0, 1, 500'000},
-      Weather{storm, 900'000},
-      ClientCrash{0, 100'000},
-      ClientPause{1, 900'000},
-      Depose{leader, 300'000},
-      Isolate{.victim = leader, .length_us = 900'000},
-      SidecarRestart{leader, 900'000},
-      // Without `lease_only`, a closed connection would end the session.
-      ProxyRestart{.spared = UINT32_MAX, .length_us = 900'000},
-      Topology{leader, CutsOf(Shape::kChain, 3, &draws),
-               SimNetwork::Block::kLose, 900'000},
-      Flap{leader, Way::kOut, SimNetwork::Block::kHold, 300'000, 100'000,
-           900'000},
-      Swizzle{1, 900'000},
-      NodeWeather{leader, storm, 900'000},
-      ClientCut{2, 5, Way::kBoth, 900'000},
-      CrashLoop{leader, true, 50'000, 100'000, 900'000},
-      WildClock{leader, -1'000'000, 900'000},
-      ClockJump{leader, 120'000'000},
-      CoarseClock{leader, 50'000, 900'000},
-      LateTimers{leader, 1'000, 900'000},
-      TimerStorm{900'000},
-      ClientClock{0, 60'000'000, 9'000'000, 900'000},
-      SlowReader{0, 900'000},
-      ClientsAway{3'000'000},
-      ClientHop{0, 50'000, 900'000},
-      DiskFailure{leader, OperationClass::kWrite, 0, false, 100'000},
-      DiskFull{leader, 0, 500'000},
-      DiskReadOnly{leader, 500'000},
-      DamageDisk{leader, DamageKind::kLostWrite, 1},
-      PathStall{3, leader, 900'000},
-      CleanStop{leader, 500'000},
-      ReplaceDisk{leader, StrangeDisk::kBlank, 100'000},
-      // These three need workloads, whose tests cover them.
-      WipeDisk{},
-      CloneNode{},
-      LoseCluster{},
-      ChangeRelease{.victim = leader, .old = true, .down_us = 100'000},
-      TransferLeader{{Victim::kFollower}},
-      Reconfigure{.remove = {leader}},
-      CompactLog{leader},
-  };
-  EXPECT_EQ(faults.size(), std::variant_size_v<Fault>);
-  for (const Fault& fault : faults) ExpectSurvivedAlone(fault);
+TEST(SimulationTest, SeedsDrawEveryFault) {
+  const std::map<std::string_view, const char*> never_drawn = {
+      {"Isolate", "Seeds combine Topology and ClientCut instead."},
+      {"Transfer", "Seeds let their clients request transfers instead."},
+      {"ChangeMembers", "Seeds let their clients request changes instead."},
+      {"Snapshot", "Seeds draw small limits, which cause snapshots."}};
+  std::set<std::string_view> drawn;
+  for (const char* world : {"cluster", "mixed", "proxies"}) {
+    for (uint64_t seed = 1; seed <= 100; ++seed) {
+      for (const TimedFault& timed :
+           DrawWorld(world, {.seed = seed}).plan.faults) {
+        drawn.insert(NameOf(timed.fault));
+      }
+    }
+  }
+  for (const Fault& kind : AllFaultKinds()) {
+    EXPECT_NE(drawn.contains(NameOf(kind)), never_drawn.contains(NameOf(kind)))
+        << "Draw " << NameOf(kind) << ", or say above why seeds do not.";
+  }
 }
 
 // A command that its client has given up on one connection and asked again on

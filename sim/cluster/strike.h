@@ -33,8 +33,6 @@ std::string WhyRedirected(const Fault& fault, Cluster* cluster,
 
 // Whether the end of one fault also ends the other, if both hit the same node.
 bool SharesSetting(const Fault& a, const Fault& b);
-// Whether this lasting fault does nothing while its victim is down.
-bool NeedsLivingVictim(const Fault& fault);
 
 }  // namespace raregistry::sim
 

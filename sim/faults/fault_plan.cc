@@ -245,10 +245,15 @@ std::vector<Victim> VictimsOf(const Fault& fault) {
   return victims;
 }
 
-bool IsOperatorRequest(const Fault& fault) {
-  return std::holds_alternative<TransferLeader>(fault) ||
-         std::holds_alternative<Reconfigure>(fault) ||
-         std::holds_alternative<CompactLog>(fault);
+const FaultFacts& FactsOf(const Fault& fault) {
+  return *std::visit([](const auto& one) { return &one.kFacts; }, fault);
+}
+
+std::vector<Fault> AllFaultKinds() {
+  return []<size_t... kIndex>(std::index_sequence<kIndex...>) {
+    return std::vector<Fault>{std::variant_alternative_t<kIndex, Fault>()...};
+  }
+  (std::make_index_sequence<std::variant_size_v<Fault>>());
 }
 
 std::string ToText(const FaultPlan& plan) {

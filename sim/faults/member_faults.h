@@ -4,12 +4,9 @@
 #define RAREGISTRY_SIM_FAULTS_MEMBER_FAULTS_H_
 
 #include <array>
-#include <cstdint>
-#include <string_view>
 
 #include "raft/base/behavior.h"
-#include "raft/base/fields.h"
-#include "sim/faults/victim.h"
+#include "sim/faults/fault_facts.h"
 
 namespace raregistry::sim {
 
@@ -29,9 +26,21 @@ std::string_view ToString(StrangeDisk kind);
 // toward a majority. With kOtherNode, it gets its own disk back immediately.
 struct ReplaceDisk {
   static constexpr std::string_view kName = "ReplaceDisk";
+  static constexpr FaultFacts kFacts{
+      Family::kOperator, kDiskProfile | kProcessProfile, kNoTraits,
+      "ReplaceDisk victim=n2 length=1s",
+      "The node restarts on a wrong disk, and must stay out of the cluster."};
   Victim victim;
   StrangeDisk kind = StrangeDisk::kBlank;
   int64_t down_us = 0;
+  std::string Words(const FaultWords& say) const {
+    const char* const disk =
+        kind == StrangeDisk::kOtherCluster ? "a disk of another cluster"
+        : kind == StrangeDisk::kOtherNode  ? "the disk of another node"
+        : kind == StrangeDisk::kBlank ? "a blank disk, as an initial member"
+                                      : "a blank disk, as a joining node";
+    return say.Who(victim) + " restarts after " + say.Length() + " on " + disk;
+  }
   bool operator==(const ReplaceDisk&) const = default;
   RAREGISTRY_FIELDS(victim, kind, down_us)
 };
@@ -41,11 +50,28 @@ struct ReplaceDisk {
 // pins the cluster version instead.
 struct ChangeRelease {
   static constexpr std::string_view kName = "ChangeRelease";
+  static constexpr FaultFacts kFacts{
+      Family::kOperator, kProcessProfile, kNoTraits,
+      "ChangeRelease victim=n2 release=1.5 length=1s",
+      "The node restarts and behaves like that release, by default the current "
+      "one. `config releases=1.5,1.6,1.7` names the first release of each "
+      "node. With `old`, the node supports only an earlier cluster version, as "
+      "all do after `config old_release=yes`. `held` pins its cluster "
+      "version."};
   Victim victim;
   bool old = false;
   bool held = false;
   int64_t down_us = 0;
   raft::Release release = raft::kCurrentRelease;
+  std::string Words(const FaultWords& say) const {
+    std::string name = old ? "an old release" : "the current release";
+    if (release != raft::kCurrentRelease) {
+      name = "release " + ToString(release) +
+             (old ? " with an old cluster version" : "");
+    }
+    return say.Down(say.Who(victim) + " changes to " + name +
+                    (held && !old ? " with a pinned cluster version" : ""));
+  }
   bool operator==(const ChangeRelease&) const = default;
   RAREGISTRY_FIELDS(victim, old, held, down_us, release)
 };
@@ -55,10 +81,20 @@ struct ChangeRelease {
 // before it enrolled. With `returns`, it is the disk that the node lost last.
 struct WipeDisk {
   static constexpr std::string_view kName = "WipeDisk";
+  static constexpr FaultFacts kFacts{
+      Family::kOperator, kNoProfile, kNeedsRejoin,
+      "WipeDisk victim=n2 length=1s",
+      "The node rejoins with an empty disk. With `image` it gets its directory "
+      "from before it enrolled, and with `returns` the disk that it lost "
+      "last."};
   Victim victim;
   bool image = false;
   bool returns = false;
   int64_t down_us = 0;
+  std::string Words(const FaultWords& say) const {
+    return say.Who(victim) + " restarts after " + say.Length() + " on " +
+           (returns ? "the disk that it had lost" : "an empty disk");
+  }
   bool operator==(const WipeDisk&) const = default;
   RAREGISTRY_FIELDS(victim, image, returns, down_us)
 };
@@ -67,9 +103,19 @@ struct WipeDisk {
 // configuration, on an empty disk or on a copy of the node's.
 struct CloneNode {
   static constexpr std::string_view kName = "CloneNode";
+  static constexpr FaultFacts kFacts{
+      Family::kOperator, kNoProfile, kNeedsRejoin | kSetsOwnSetting,
+      "CloneNode victim=n2 length=1s",
+      "Another machine runs with the node's configuration, on an empty or a "
+      "copied disk."};
   Victim victim;
   bool with_disk = false;
   int64_t length_us = 0;
+  std::string Words(const FaultWords& say) const {
+    return say.For(
+        say.Who(victim) + " has a clone " +
+        (with_disk ? "with a copy of its disk" : "with an empty disk"));
+  }
   bool operator==(const CloneNode&) const = default;
   RAREGISTRY_FIELDS(victim, with_disk, length_us)
 };
@@ -91,9 +137,19 @@ std::string_view ToString(RecoveryMethod way);
 // Unlike other faults, it can happen after the heal.
 struct LoseCluster {
   static constexpr std::string_view kName = "LoseCluster";
+  static constexpr FaultFacts kFacts{
+      Family::kOperator, kNoProfile, kMayFollowHeal,
+      "LoseCluster way_back=recover",
+      "All nodes are lost, and an operator recovers the cluster. With "
+      "`everywhere` the operator restores on every node, and with `grows` adds "
+      "the other nodes again. It needs a workload, and may follow the heal."};
   RecoveryMethod way_back = RecoveryMethod::kRecover;
   bool everywhere = false;  // The operator restores on every node.
   bool grows = false;       // The operator then adds the other nodes again.
+  std::string Words(const FaultWords& say) const {
+    return "all members are lost; the operator's method is " +
+           std::string(ToString(way_back));
+  }
   bool operator==(const LoseCluster&) const = default;
   RAREGISTRY_FIELDS(way_back, everywhere, grows)
 };

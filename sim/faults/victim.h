@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <string_view>
 
 #include "raft/base/fields.h"
 
@@ -27,6 +28,7 @@ struct Victim {
 
 // Which of two directions is cut, seen from the victim.
 enum class Way : uint8_t { kBoth = 0, kOut = 1, kIn = 2 };
+std::string_view ToString(Way way);
 
 }  // namespace raregistry::sim
 

@@ -261,7 +261,7 @@ Scenario DrawIncidents(const SeedOptions& options) {
 }
 
 bool FitsIncidents(const Fault& fault) {
-  return !BreaksNodeClock(fault) && !NeedsRejoin(fault) &&
+  return !HasTrait<kBreaksClock>(fault) && !HasTrait<kNeedsRejoin>(fault) &&
          !std::holds_alternative<DamageDisk>(fault) &&
          !std::holds_alternative<ReplaceDisk>(fault) &&
          !std::holds_alternative<ChangeRelease>(fault) &&
@@ -271,7 +271,7 @@ bool FitsIncidents(const Fault& fault) {
 
 bool IsRoutine(const Fault& fault) {
   const auto* stop = std::get_if<CleanStop>(&fault);
-  return IsOperatorRequest(fault) ||
+  return HasTrait<kNeedsOperator>(fault) ||
          (stop != nullptr && stop->down_us <= kRoutineRestartUs);
 }
 

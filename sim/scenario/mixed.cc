@@ -265,9 +265,9 @@ const std::vector<FaultFamily>& FaultFamilies() {
 
 bool IsAllowed(const Scenario& scenario) {
   const bool wild =
-      std::ranges::any_of(scenario.plan.faults, BreaksNodeClock,
+      std::ranges::any_of(scenario.plan.faults, HasTrait<kBreaksClock>,
                           &TimedFault::fault) ||
-      std::ranges::any_of(scenario.plan.lingering, BreaksNodeClock);
+      std::ranges::any_of(scenario.plan.lingering, HasTrait<kBreaksClock>);
   for (const WorkloadSpec& spec : scenario.workloads) {
     if (wild && !KindOf(spec).allows_wild_clocks(scenario, spec)) return false;
   }
@@ -281,7 +281,7 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
   // Programs get little done under a full plan, so most runs have only a part.
   const auto dropped = static_cast<uint32_t>(draws.Below(3) * 400'000);
   std::erase_if(scenario.plan.faults, [&](const TimedFault& timed) {
-    return draws.Chance(dropped) || BreaksNodeClock(timed.fault);
+    return draws.Chance(dropped) || HasTrait<kBreaksClock>(timed.fault);
   });
   scenario.config.program_links = true;
   DrawSmallMembers(&draws, &scenario.config.bounds.node);

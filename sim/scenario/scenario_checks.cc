@@ -128,7 +128,7 @@ std::string WhyInvalid(const Scenario& scenario, const Fault& fault,
     return "with degraded_sync_us, no fault may begin before " +
            TimeText(kDegradedFromUs);
   }
-  if (IsOperatorRequest(fault) && !at_us.has_value()) {
+  if (HasTrait<kNeedsOperator>(fault) && !at_us.has_value()) {
     return std::string(NameOf(fault)) + " needs an `at` line";
   }
   if (std::holds_alternative<Reconfigure>(fault) && VictimsOf(fault).empty()) {
@@ -166,9 +166,10 @@ std::string WhyNotAsWritten(const Scenario& scenario, const Fault& fault,
     return "the fault would never strike, because all faults end at `heal " +
            TimeText(scenario.plan.heal_at_us) + "`; move or remove that line";
   }
-  const uint32_t clients = config.program_links && MayHitPrograms(fault)
-                               ? SpareProcess(scenario) - config.nodes
-                               : config.clients;
+  const uint32_t clients =
+      config.program_links && HasTrait<kMayHitPrograms>(fault)
+          ? SpareProcess(scenario) - config.nodes
+          : config.clients;
   for (const auto& [name, value] : NumbersOf(fault)) {
     if (name == "client" && value >= clients) {
       return NoSuchClient(value, clients);

@@ -255,7 +255,8 @@ class ScenarioBuilder {
         fault_lines_.assign(plan_.faults.size(), 0);
       }
     }
-    if (std::ranges::any_of(plan_.faults, NeedsRejoin, &TimedFault::fault) &&
+    if (std::ranges::any_of(plan_.faults, HasTrait<kNeedsRejoin>,
+                            &TimedFault::fault) &&
         FindWorkload(scenario_, "rejoin") == nullptr &&
         WorkloadKinds().contains("rejoin")) {
       scenario_.workloads.push_back({"rejoin"});

@@ -152,47 +152,13 @@ class Maker {
 
 // ------------------------------------------------------------------ faults
 
-// The names of a profile's faults; empty: all that there are.
-std::vector<std::string_view> NamesOf(Profile profile) {
-  switch (profile) {
-    case Profile::kNet:
-      return {"ResetLink", "Clog",      "BlackHole",   "Partition",
-              "Depose",    "Weather",   "Topology",    "Flap",
-              "Swizzle",   "ClientCut", "NodeWeather", "SlowReader",
-              "ClientHop", "PathStall", "Isolate"};
-    case Profile::kDisk:
-      return {"PowerCut",     "Crash",      "CrashInDiskJob", "SlowDisk",
-              "DiskStall",    "SyncError",  "DiskFailure",    "DiskFull",
-              "DiskReadOnly", "DamageDisk", "ReplaceDisk"};
-    case Profile::kClock:
-      return {"Pause",       "SlowNode",   "ClockRate",  "DiskStall",
-              "ClientPause", "WildClock",  "ClockJump",  "CoarseClock",
-              "LateTimers",  "TimerStorm", "ClientClock"};
-    case Profile::kProcess:
-      return {"Crash",     "CrashAtEffect", "CrashInDiskJob", "PowerCut",
-              "Pause",     "ClientCrash",   "CrashLoop",      "ClientsAway",
-              "CleanStop", "ChangeRelease", "ReplaceDisk"};
-    default:
-      return {};
-  }
-}
-
-template <size_t kIndex = 0>
-void AppendFaults(const std::vector<std::string_view>& names,
-                  std::vector<Fault>* faults) {
-  if constexpr (kIndex < std::variant_size_v<Fault>) {
-    using T = std::variant_alternative_t<kIndex, Fault>;
-    // These faults need a workload, or must not meet other faults.
-    constexpr bool kAlone =
-        !std::is_same_v<T, WipeDisk> && !std::is_same_v<T, CloneNode> &&
-        !std::is_same_v<T, LoseCluster> && !std::is_same_v<T, SidecarRestart> &&
-        !std::is_same_v<T, ProxyRestart>;
-    if ((names.empty() && kAlone && !IsOperatorRequest(T())) ||
-        std::find(names.begin(), names.end(), T::kName) != names.end()) {
-      faults->push_back(T());
-    }
-    AppendFaults<kIndex + 1>(names, faults);
-  }
+// The bits of FaultFacts::profiles that select a profile's faults.
+uint32_t BitsOf(Profile profile) {
+  if (profile == Profile::kHealthy) return kNoProfile;
+  if (profile == Profile::kNet) return kNetProfile;
+  if (profile == Profile::kDisk) return kDiskProfile;
+  if (profile == Profile::kClock) return kClockProfile;
+  return profile == Profile::kProcess ? kProcessProfile : ~kNoProfile;
 }
 
 rc::Gen<std::vector<Raw>> AnyRawFaults() {
@@ -321,11 +287,10 @@ TimedOperation MakeOperation(const Raw& raw, uint32_t clients) {
 }  // namespace
 
 std::vector<Fault> GeneratedFaultKinds(Profile profile) {
-  std::vector<Fault> kinds;
-  if (profile == Profile::kHealthy) return kinds;
-  const std::vector<std::string_view> names = NamesOf(profile);
-  AppendFaults(names, &kinds);
-  CHECK(names.empty() || names.size() == kinds.size());  // no such fault
+  std::vector<Fault> kinds = AllFaultKinds();
+  std::erase_if(kinds, [profile](const Fault& kind) {
+    return (FactsOf(kind).profiles & BitsOf(profile)) == 0;
+  });
   return kinds;
 }
 
@@ -370,7 +335,7 @@ rc::Gen<Scenario> AnyScenarioWith(const std::string& workload) {
         }
         std::vector<TimedFault>& faults = scenario.plan.faults;
         std::erase_if(faults, [](const TimedFault& timed) {
-          return !NeedsRejoin(timed.fault) &&
+          return !HasTrait<kNeedsRejoin>(timed.fault) &&
                  !std::holds_alternative<ChangeRelease>(timed.fault) &&
                  !std::holds_alternative<LoseCluster>(timed.fault);
         });

@@ -118,13 +118,14 @@ TEST(ScenarioTextTest, EveryFaultIsReadBackEqual) {
   scenario.plan.lingering = OneOfEach<Fault>();
   // These need a workload; name_scenario_test.cc reads them back.
   std::erase_if(scenario.plan.lingering, [](const Fault& fault) {
-    return NeedsRejoin(fault) || std::holds_alternative<LoseCluster>(fault);
+    return HasTrait<kNeedsRejoin>(fault) ||
+           std::holds_alternative<LoseCluster>(fault);
   });
   for (const Fault& fault : scenario.plan.lingering) {
     scenario.plan.faults.push_back({7, fault});
   }
   // An operator's request needs a time, and a change of members needs a member.
-  std::erase_if(scenario.plan.lingering, IsOperatorRequest);
+  std::erase_if(scenario.plan.lingering, HasTrait<kNeedsOperator>);
   std::erase(scenario.plan.faults, TimedFault{7, Reconfigure()});
   const Scenario read = Read(ToText(scenario)).scenario;
   ASSERT_EQ(read.plan.faults.size(), 2 * (std::variant_size_v<Fault> - 3) - 1);

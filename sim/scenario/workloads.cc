@@ -166,7 +166,7 @@ Process SpareProcess(const Scenario& scenario) {
 }
 
 Process ProcessesOf(const Scenario& scenario) {
-  if (std::ranges::any_of(scenario.plan.faults, IsOperatorRequest,
+  if (std::ranges::any_of(scenario.plan.faults, HasTrait<kNeedsOperator>,
                           &TimedFault::fault)) {
     return FirstOperator(scenario) + scenario.config.nodes;
   }
@@ -236,17 +236,6 @@ bool ChangesMembers(const Scenario& scenario) {
       });
 }
 
-bool BreaksNodeClock(const Fault& fault) {
-  return std::holds_alternative<WildClock>(fault) ||
-         std::holds_alternative<ClockJump>(fault) ||
-         std::holds_alternative<CoarseClock>(fault);
-}
-
-bool NeedsRejoin(const Fault& fault) {
-  return std::holds_alternative<WipeDisk>(fault) ||
-         std::holds_alternative<CloneNode>(fault);
-}
-
 std::string WhyInvalidWorkloads(const Scenario& scenario) {
   for (const WorkloadSpec& spec : scenario.workloads) {
     const std::string why = WhyInvalidWorkload(scenario, spec);
@@ -261,7 +250,7 @@ std::string WhyInvalidWorkloads(const Scenario& scenario) {
     }
   }
   for (const TimedFault& timed : scenario.plan.faults) {
-    if (NeedsRejoin(timed.fault) &&
+    if (HasTrait<kNeedsRejoin>(timed.fault) &&
         FindWorkload(scenario, "rejoin") == nullptr) {
       return "WipeDisk and CloneNode need `workload rejoin`";
     }
@@ -269,7 +258,8 @@ std::string WhyInvalidWorkloads(const Scenario& scenario) {
     if (!why.empty()) return why;
   }
   for (const Fault& fault : scenario.plan.lingering) {
-    if (NeedsRejoin(fault) || std::holds_alternative<LoseCluster>(fault)) {
+    if (HasTrait<kNeedsRejoin>(fault) ||
+        std::holds_alternative<LoseCluster>(fault)) {
       return "WipeDisk, CloneNode and LoseCluster need an `at` line";
     }
   }

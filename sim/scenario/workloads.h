@@ -97,8 +97,6 @@ int64_t RecoveryUs(RecoveryMethod way);
 std::vector<registry::Grant> GrantsOfOthers(const Scenario& scenario,
                                             std::string_view workload);
 bool ChangesMembers(const Scenario& scenario);
-bool BreaksNodeClock(const Fault& fault);
-bool NeedsRejoin(const Fault& fault);
 
 // Returns why the workloads cannot run, or why a correct product would violate
 // a rule. The result is empty for a valid scenario.

@@ -27,7 +27,7 @@ Scenario DrawPlainCluster(const SeedOptions& options, uint32_t usual_nodes,
   scenario.plan.lingering.clear();
   std::erase_if(scenario.plan.faults, [wild_clocks](const TimedFault& timed) {
     return std::holds_alternative<DiskFull>(timed.fault) ||
-           (!wild_clocks && BreaksNodeClock(timed.fault));
+           (!wild_clocks && HasTrait<kBreaksClock>(timed.fault));
   });
   if (options.profile == Profile::kMembership) AddMemberChanges(&scenario);
   return scenario;

@@ -1,5 +1,9 @@
-#include "sim/faults/topology_faults.h"
+#include "sim/faults/network_faults.h"
 
+#include <map>
+#include <vector>
+
+#include "absl/strings/str_join.h"
 #include "raft/base/check.h"
 
 namespace raregistry::sim {
@@ -94,6 +98,37 @@ uint64_t CutsOf(Shape shape, uint32_t nodes, Draws* draws) {
     default:
       return Random(nodes, draws);
   }
+}
+
+// Senders that lose the same receivers share a clause, and so do the two
+// directions of a cut.
+std::string Topology::Words(const FaultWords& say) const {
+  const uint32_t nodes = say.nodes();
+  const uint32_t origin = say.Resolve(first);
+  const auto cut = [&](uint32_t from, uint32_t to) {
+    const uint32_t p = (from + nodes - origin) % nodes;
+    const uint32_t q = (to + nodes - origin) % nodes;
+    return p != q && (cuts >> (8 * p + q) & 1) != 0;
+  };
+  std::vector<std::string> clauses;
+  for (const bool mutual : {true, false}) {
+    std::map<uint32_t, uint32_t> senders_by_receivers;
+    for (uint32_t from = 0; from < nodes; ++from) {
+      uint32_t receivers = 0;
+      for (uint32_t to = mutual ? from : 0; to < nodes; ++to) {
+        if (cut(from, to) && cut(to, from) == mutual) receivers |= 1U << to;
+      }
+      if (receivers != 0) senders_by_receivers[receivers] |= 1U << from;
+    }
+    for (const auto& [receivers, senders] : senders_by_receivers) {
+      clauses.push_back(say.Cut(say.Nodes(senders), say.Nodes(receivers),
+                                mutual ? Way::kBoth : Way::kOut));
+    }
+  }
+  if (clauses.empty()) return FaultWords::kNoLinkCut;
+  return say.For(absl::StrJoin(clauses, "; ") +
+                 (clauses.size() > 1 ? "; all" : "")) +
+         say.Fate(block);
 }
 
 }  // namespace raregistry::sim
