@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/workloads.h"
 #include "sim/scenario/worlds.h"
 #include "sim/simulation.h"
@@ -162,23 +163,24 @@ TEST(MixedReleasesTest, BothOlderAndNewerNodesLead) {
 }
 
 TEST(ExtremesTest, EveryWorldReachesThem) {
-  for (const std::string& world : Worlds()) {
-    if (world == "neighbors") continue;  // Its rules allow no faults.
-    if (world == "incidents") continue;  // Its members never change.
-    SCOPED_TRACE(world);
+  for (const WorldKind& world : WorldKinds()) {
+    // The rules of `neighbors` allow no faults, and the members of `incidents`
+    // never change.
+    if (world.has_programs && world.then.empty()) continue;
+    SCOPED_TRACE(world.name);
     NameSet missing = {"learner_turns", "leaders_after_snapshot"};
-    if (world == kClusterWorld) {
+    if (!world.has_programs) {
       missing.insert({"all_client_queues_full", "clients_refused"});
     }
     for (uint64_t seed = 1; seed <= 2'000 && !missing.empty(); ++seed) {
-      Scenario scenario = DrawWorld(
-          world, {.seed = seed, .seconds = 5, .profile = Profile::kProcess});
-      if (world == "race") scenario.workloads.front().Set("programs", 10);
+      Scenario scenario =
+          DrawWorld(world.name,
+                    {.seed = seed, .seconds = 5, .profile = Profile::kProcess});
+      if (IsRace(scenario)) scenario.workloads.front().Set("programs", 10);
       // Runs of programs take much longer with tiny limits.
       const bool tiny = scenario.config.bounds.node.batch_items != UINT64_MAX;
-      if (!scenario.config.lead_after_snapshot ||
-          tiny != (world == kClusterWorld) ||
-          (!ChangesMembers(scenario) && world != "rejoin")) {
+      if (!scenario.config.lead_after_snapshot || tiny == world.has_programs ||
+          (!ChangesMembers(scenario) && !FindWorkload(scenario, "rejoin"))) {
         continue;
       }
       for (const std::string& name : RunAndCount(scenario)) missing.erase(name);

@@ -16,6 +16,9 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "sim/scenario/mixed.h"
+#include "sim/scenario/parts.h"
+#include "sim/scenario/workloads.h"
 #include "sim/scenario/worlds.h"
 #include "sim/simulation.h"
 
@@ -60,10 +63,20 @@ std::vector<std::string> RunAll() {
     run(Profile::kLeases, seed);
   }
   for (const std::string& world : Worlds()) {
-    if (world == kClusterWorld) continue;
-    for (uint64_t seed = 1; seed <= (world == "race" ? 1 : kWorldSeeds);
-         ++seed) {
-      add(world, DrawWorld(world, {.seed = seed}));
+    if (!KindOfWorld(world).has_programs) continue;
+    for (uint64_t seed = 1; seed <= kWorldSeeds; ++seed) {
+      const Scenario scenario = DrawWorld(world, {.seed = seed});
+      if (seed == 1 || !IsRace(scenario)) add(world, scenario);
+    }
+  }
+  for (const auto& [name, kind] : WorkloadKinds()) {
+    if (!kind.alone)
+      add("workload:" + name, DrawMixed({.seed = 1, .seconds = 4}, name));
+  }
+  for (uint64_t seed = 1;; ++seed) {
+    if (const std::optional<Scenario> slow = DrawSlowSite({.seed = seed})) {
+      add("workload:slow_site", *slow);
+      break;
     }
   }
   return lines;

@@ -17,30 +17,11 @@ constexpr uint64_t kMeetingsExpected = 20;
 // In the tables below, a list of rules has the names of rules, and the first
 // words of groups in rules/README.md.
 
-// The first row that lists a rule says which runs must exercise it.
+// The runs that must exercise a rule.
 struct Home {
-  const char* rules;
-  const char* world;
+  std::string_view world;
   Profile profile = Profile::kAll;
-};
-constexpr Home kHomes[] = {
-    {"worker digest seal", ""},  // The sweep itself checks these.
-    {"lease_bound", kClusterWorld, Profile::kLeases},
-    {"answered_at_once", kClusterWorld, Profile::kQuiet},
-    {"slow_link_catch_up log_stands_still watch_time", kClusterWorld,
-     Profile::kCorners},
-    {"writes_commit names_kept views_recent views_catch_up leader_stays",
-     kClusterWorld, Profile::kDegraded},
-    {"lost_copy", kClusterWorld, Profile::kDisk},
-    {"earlier_life_answers_nothing", kMixedWorld},
-    {"learns_of_removal", "names", Profile::kHealthy},
-    {"lost_majority_waits", "rejoin"},
-    {"Neighbors", "neighbors"},
-    {"Diagnosis", "incidents"},
-    {"Backups Messages Service Names HTTP Actors Rejoining past_is_exact "
-     "past_is_readable past_has_no_gap past_time_is_true archive_yields "
-     "archive_is_bounded undo_saves_first undo_follows_plan Disaster",
-     kMixedWorld},
+  bool operator==(const Home&) const = default;
 };
 
 // A rule should cover every family of faults, except in these pairs.
@@ -92,10 +73,14 @@ bool IsListed(const Rule& rule, const char* list) {
 }
 
 Home HomeOf(const Rule& rule) {
-  for (const Home& home : kHomes) {
-    if (IsListed(rule, home.rules)) return home;
+  // The sweep itself checks these.
+  if (IsListed(rule, "worker digest seal")) return {};
+  for (const WorldKind& world : WorldKinds()) {  // The first that lists it.
+    for (const auto& [profile, rules] : world.required_rules) {
+      if (IsListed(rule, rules)) return {world.name, profile};
+    }
   }
-  return {"", kClusterWorld};
+  return {kClusterWorld};
 }
 
 bool ShouldCover(const Rule& rule, const FaultFamily& family) {
@@ -122,8 +107,7 @@ std::vector<std::string> IdleRules(const std::vector<Count>& sums,
                                    std::string_view world, Profile profile) {
   std::vector<std::string> idle;
   for (const Rule& rule : AllRules()) {
-    const Home home = HomeOf(rule);
-    if (home.world == world && home.profile == profile &&
+    if (HomeOf(rule) == Home{world, profile} &&
         TimesJudged(sums, rule.name) == 0) {
       idle.push_back(rule.name);
     }

@@ -46,7 +46,7 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
   options.meters = (actors != nullptr && actors->Has("reports")) ||
                    FindWorkload(scenario, "incidents") != nullptr;
   if (actors != nullptr && actors->Has("messages")) {
-    Draws draws(scenario.seed, Stream::kShape, 45);
+    Draws draws(scenario.seed, ShapeKey::kWallClockSpeed);
     if (draws.Chance(250'000)) options.wall_clock_speed = 30;
     // Durable actors then run before messages are possible.
     if (draws.Chance(600'000)) {

@@ -146,7 +146,7 @@ struct LoseCluster {
   RecoveryMethod way_back = RecoveryMethod::kRecover;
   bool everywhere = false;  // The operator restores on every node.
   bool grows = false;       // The operator then adds the other nodes again.
-  std::string Words(const FaultWords& say) const {
+  std::string Words(const FaultWords&) const {
     return "all members are lost; the operator's method is " +
            std::string(ToString(way_back));
   }

@@ -14,10 +14,6 @@ using registry::Grant;
 using registry::Operation;
 using registry::Right;
 
-// These keys select separate random sequences within the scenario's shape.
-constexpr uint64_t kOfClients = 20;
-constexpr uint64_t kOfNodes = 21;
-constexpr uint64_t kOfChanges = 22;
 constexpr uint64_t kAccounts = 3;
 constexpr uint64_t kAdminSecrets = 4;
 
@@ -107,12 +103,12 @@ std::string HashOfSecret(std::string_view secret) {
 }
 
 std::string ConfiguredSecret(uint64_t seed, uint32_t node, uint64_t life) {
-  Draws draws(seed, Stream::kShape, kOfNodes, node, life);
+  Draws draws(seed, ShapeKey::kSecretsOfNodes, node, life);
   return AdminText(draws.Chance(200'000) ? 1 : 0);
 }
 
 std::string SecretOfClient(uint64_t seed, uint32_t client, uint64_t life) {
-  Draws draws(seed, Stream::kShape, kOfClients, client, life);
+  Draws draws(seed, ShapeKey::kSecretsOfClients, client, life);
   const uint64_t which = draws.Chance(200'000) ? 1 + draws.Below(2) : 0;
   if (client == 0) {
     return AdminText(draws.Chance(400'000) ? draws.Below(kAdminSecrets) : 0);
@@ -124,7 +120,7 @@ std::string SecretOfClient(uint64_t seed, uint32_t client, uint64_t life) {
 
 std::vector<TimedOperation> DrawAccountChanges(uint64_t seed, uint32_t clients,
                                                int64_t last_us) {
-  Draws gaps(seed, Stream::kShape, kOfChanges);
+  Draws gaps(seed, ShapeKey::kAccountChanges);
   const int64_t gap_us = gaps.Between(100, 800) * kMillisecond;
   std::vector<TimedOperation> all;
   // Initially, every account may run the workload.
@@ -143,7 +139,7 @@ std::vector<TimedOperation> DrawAccountChanges(uint64_t seed, uint32_t clients,
        .body = Operation(CreateCertified({{.right = Right::kAdmin}}))});
   int64_t at_us = kSecond;
   for (uint64_t number = 1;; ++number) {
-    Draws draws(seed, Stream::kShape, kOfChanges, number);
+    Draws draws(seed, ShapeKey::kAccountChanges, number);
     at_us += 1 + draws.Exponential(gap_us);
     if (at_us >= last_us) return all;
     // Occasionally, a client tries a request without permission.

@@ -5,7 +5,7 @@
 #include <variant>
 #include <vector>
 
-#include "sim/scenario/worlds.h"
+#include "sim/scenario/parts.h"
 #include "sim/world/durations.h"
 #include "sim/world/random.h"
 
@@ -96,8 +96,7 @@ void AddShortLeaderships(const SeedOptions& options, Draws* draws,
 }  // namespace
 
 void DrawCoincidences(const SeedOptions& options, Scenario* scenario) {
-  constexpr uint64_t kCoincidencesKey = 75;
-  Draws draws(options.seed, Stream::kShape, kCoincidencesKey);
+  Draws draws(options.seed, ShapeKey::kCoincidences);
   if (options.standard || options.plan.has_value() || !draws.Chance(600'000)) {
     return;
   }

@@ -12,8 +12,6 @@
 namespace raregistry::sim {
 namespace {
 
-// Draws of their own among those of the shape.
-constexpr uint64_t kCorners = 12;
 // Chance, per million, that a seed of all faults draws such a world instead.
 constexpr uint32_t kCornersAmongAll = 50'000;
 // The chance, per million, that a corner case is one of the races.
@@ -187,11 +185,11 @@ bool IsOfCorners(const SeedOptions& options) {
   if (options.profile == Profile::kCorners) return !options.plan.has_value();
   return options.profile == Profile::kAll && !options.plan.has_value() &&
          !options.nodes.has_value() && !options.standard &&
-         Draws(options.seed, Stream::kShape, kCorners).Chance(kCornersAmongAll);
+         Draws(options.seed, ShapeKey::kCorners).Chance(kCornersAmongAll);
 }
 
 Scenario DrawCorner(const SeedOptions& options, const WorldConfig& usual) {
-  Draws draws(options.seed, Stream::kShape, kCorners, 1);
+  Draws draws(options.seed, ShapeKey::kCorners, 1);
   Scenario scenario{.seed = options.seed, .config = usual};
   WorldConfig& config = scenario.config;
   config.election_us = 300 * kMillisecond;
@@ -206,7 +204,7 @@ Scenario DrawCorner(const SeedOptions& options, const WorldConfig& usual) {
                                               DrawDiskLostInChange,
                                               DrawLittleMemory,
                                               DrawSlowFollower};
-  if (Draws races(options.seed, Stream::kShape, kCorners, 2);
+  if (Draws races(options.seed, ShapeKey::kCorners, 2);
       races.Chance(kRacesAmongCorners)) {
     DrawRace(&scenario, &races);
   } else {

@@ -19,7 +19,7 @@ class DegradedDraw {
  public:
   DegradedDraw(const SeedOptions& options, const WorldConfig& usual)
       : options_(options),
-        draws_(options.seed, Stream::kShape, kKey),
+        draws_(options.seed, ShapeKey::kDegraded),
         nodes_(usual.nodes),
         scenario_{.seed = options.seed, .config = usual} {}
 
@@ -49,7 +49,6 @@ class DegradedDraw {
   }
 
  private:
-  static constexpr uint64_t kKey = 30;
   static constexpr int64_t kForever = 10'000 * kSecond;
 
   void Add(const Fault& fault) {

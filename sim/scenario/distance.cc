@@ -42,7 +42,7 @@ void Distance::Adapt(registry::ClientOptions* options) const {
 
 void DrawDistance(const SeedOptions& options, WorldConfig* config) {
   if (options.profile != Profile::kDistant) return;
-  Draws draws(options.seed, Stream::kShape, 62);
+  Draws draws(options.seed, ShapeKey::kDistance);
   const int64_t round_trip_us = 1'000 * draws.Between(80, 200);
   config->distance = {round_trip_us, draws.Chance(500'000) ? 3U : 0U};
   config->election_us = std::max(WorldConfig().election_us,

@@ -4,13 +4,11 @@
 #include <cstdint>
 
 #include "sim/scenario/mixed.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/workloads.h"
-#include "sim/scenario/worlds.h"
 
 namespace raregistry::sim {
 namespace {
-
-constexpr uint64_t kExtremesKey = 70;
 
 void DrawFrequentSnapshots(Draws* draws, registry::Limits* limits) {
   limits->snapshot_bytes = draws->Between(200, 2'000);
@@ -131,17 +129,8 @@ void AddLargestRequests(Scenario* scenario) {
   if (IsAllowed(candidate)) *scenario = candidate;
 }
 
-}  // namespace
-
-bool HasHeavyLoad(const Scenario& scenario) {
-  return std::ranges::any_of(scenario.workloads, [](const WorkloadSpec& spec) {
-    return spec.name == "limits" || spec.name == "letters" ||
-           spec.name == "busy" || (spec.name == "names" && spec.Has("race"));
-  });
-}
-
-void DrawExtremes(std::string_view world, const SeedOptions& options,
-                  Scenario* scenario) {
+void DrawAnyExtremes(const SeedOptions& options, bool largest_requests,
+                     Scenario* scenario) {
   const WorldConfig& config = scenario->config;
   // The time limits of degraded and distant runs assume the usual throughput.
   if (options.standard || options.plan.has_value() ||
@@ -149,13 +138,11 @@ void DrawExtremes(std::string_view world, const SeedOptions& options,
     return;
   }
   const auto stream = [&options](uint64_t part) {
-    return Draws(options.seed, Stream::kShape, kExtremesKey, part);
+    return Draws(options.seed, ShapeKey::kExtremes, part);
   };
   Draws draws = stream(0);
   if (!draws.Chance(100'000)) return;
-  if (draws.Chance(400'000) && world == kMixedWorld) {
-    AddLargestRequests(scenario);
-  }
+  if (draws.Chance(400'000) && largest_requests) AddLargestRequests(scenario);
   const bool tiny = draws.Chance(600'000);
   if (tiny) DrawTinyLimits(stream(1), scenario);
   Bounds& bounds = scenario->config.bounds;
@@ -168,6 +155,24 @@ void DrawExtremes(std::string_view world, const SeedOptions& options,
   if (draws.Chance(600'000)) {
     DrawLeadAfterSnapshot(stream(4), options.profile, scenario);
   }
+}
+
+}  // namespace
+
+bool HasHeavyLoad(const Scenario& scenario) {
+  return std::ranges::any_of(scenario.workloads, [](const WorkloadSpec& spec) {
+    return spec.name == "limits" || spec.name == "letters" ||
+           spec.name == "busy" || (spec.name == "names" && spec.Has("race"));
+  });
+}
+
+void DrawExtremes(const SeedOptions& options, Scenario* scenario) {
+  DrawAnyExtremes(options, /*largest_requests=*/false, scenario);
+}
+
+void DrawExtremesWithLargestRequests(const SeedOptions& options,
+                                     Scenario* scenario) {
+  DrawAnyExtremes(options, /*largest_requests=*/true, scenario);
 }
 
 }  // namespace raregistry::sim

@@ -4,15 +4,14 @@
 #ifndef RAREGISTRY_SIM_SCENARIO_EXTREMES_H_
 #define RAREGISTRY_SIM_SCENARIO_EXTREMES_H_
 
-#include <string_view>
-
 #include "sim/scenario/scenario.h"
 
 namespace raregistry::sim {
 
 // Call this last, because the limits depend on the scenario's workloads.
-void DrawExtremes(std::string_view world, const SeedOptions& options,
-                  Scenario* scenario);
+void DrawExtremes(const SeedOptions& options, Scenario* scenario);
+void DrawExtremesWithLargestRequests(const SeedOptions& options,
+                                     Scenario* scenario);
 
 // Whether some clients send hundreds of requests at once, or very large ones.
 bool HasHeavyLoad(const Scenario& scenario);

@@ -6,8 +6,8 @@
 #include "sim/scenario/accounts.h"
 #include "sim/scenario/extremes.h"
 #include "sim/scenario/mixed.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/workloads.h"
-#include "sim/scenario/worlds.h"
 #include "sim/world/durations.h"
 #include "sim/world/random.h"
 
@@ -25,22 +25,21 @@ enum class Feature : uint8_t {
 
 // A test that brings its own plan, or asks for the defaults, gets no feature.
 bool HasFeature(const SeedOptions& options, Feature feature, uint32_t chance) {
-  constexpr uint64_t kFeaturesKey = 73;
   return !options.standard && !options.plan.has_value() &&
-         Draws(options.seed, Stream::kShape, kFeaturesKey, feature)
-             .Chance(chance);
+         Draws(options.seed, ShapeKey::kFeatures, feature).Chance(chance);
 }
 
 // A node waits for at most twice these bytes, which are one to five entries.
 void DrawSnapshotsEveryFewEntries(uint64_t seed, registry::Limits* limits) {
-  limits->snapshot_bytes = Draws(seed, Stream::kShape, 74).Between(1, 150);
+  limits->snapshot_bytes =
+      Draws(seed, ShapeKey::kFrequentSnapshots).Between(1, 150);
   limits->snapshot_soonest_bytes = limits->snapshot_bytes;
 }
 
 // Snapshots are taken in slices of a few bytes, which go to followers one by
 // one or together.
 void DrawSnapshotBounds(uint64_t seed, registry::Limits* limits) {
-  Draws draws(seed, Stream::kShape, 77);
+  Draws draws(seed, ShapeKey::kSnapshotBounds);
   const uint64_t every[] = {200, 1'000, 4'000, 16'000};
   limits->snapshot_bytes = every[draws.Below(4)];
   const uint64_t slices[] = {40, 300, 2'000, registry::kSnapshotSliceBytes};
@@ -82,7 +81,7 @@ void DrawSnapshots(const SeedOptions& options, registry::Limits* limits) {
 // A page has from one to about ten items.
 void DrawPages(const SeedOptions& options, registry::Limits* limits) {
   if (!HasFeature(options, Feature::kSmallPages, 200'000)) return;
-  limits->page_bytes = Draws(options.seed, Stream::kShape, 78).Between(1, 800);
+  limits->page_bytes = Draws(options.seed, ShapeKey::kPages).Between(1, 800);
 }
 
 void DrawAccounts(const SeedOptions& options, Scenario* scenario) {
@@ -100,7 +99,7 @@ void DrawMembers(const SeedOptions& options, Scenario* scenario) {
   if (!HasFeature(options, Feature::kMembers, 500'000)) return;
   WorldConfig& config = scenario->config;
   config.first_voters = static_cast<uint32_t>(
-      Draws(options.seed, Stream::kShape, 5).Between(2, config.nodes));
+      Draws(options.seed, ShapeKey::kFirstVoters).Between(2, config.nodes));
   DrawWalkOfMembers(Walk::kRandom, scenario);
 }
 
@@ -158,7 +157,7 @@ void DrawFeaturesOfWorkloads(const SeedOptions& options, Scenario* scenario) {
     if (spec.name == "actors" &&
         HasFeature(options, Feature::kSmallBatches, 200'000)) {
       spec.Set("batch_bytes",
-               Draws(options.seed, Stream::kShape, 79).Between(1, 100));
+               Draws(options.seed, ShapeKey::kBatchBytes).Between(1, 100));
     }
   }
   if (ChangesMembers(*scenario) ||

@@ -6,8 +6,8 @@
 #include <variant>
 #include <vector>
 
+#include "sim/scenario/parts.h"
 #include "sim/scenario/workloads.h"
-#include "sim/scenario/worlds.h"
 #include "sim/world/durations.h"
 #include "sim/world/random.h"
 
@@ -246,7 +246,7 @@ class IncidentDrawing {
 }  // namespace
 
 Scenario DrawIncidents(const SeedOptions& options) {
-  const bool five = Draws(options.seed, Stream::kShape, 1).Chance(150'000);
+  const bool five = Draws(options.seed, ShapeKey::kNodes).Chance(150'000);
   Scenario scenario = DrawCluster(options, five ? 5 : 3);
   scenario.config.accounts = true;
   scenario.config.segment_bytes = 256 << 10;

@@ -19,8 +19,6 @@
 namespace raregistry::sim {
 namespace {
 
-// Draws of their own among those of the shape.
-constexpr uint64_t kLeases = 11;
 // Chance, per million, that a seed of all faults draws such a world instead.
 constexpr uint32_t kLeasesAmongAll = 50'000;
 // ... and that leaders are deposed, among those worlds.
@@ -150,11 +148,11 @@ bool IsOfLeases(const SeedOptions& options) {
   if (options.profile == Profile::kLeases) return !options.plan.has_value();
   return options.profile == Profile::kAll && !options.plan.has_value() &&
          !options.nodes.has_value() && !options.standard &&
-         Draws(options.seed, Stream::kShape, kLeases).Chance(kLeasesAmongAll);
+         Draws(options.seed, ShapeKey::kLeases).Chance(kLeasesAmongAll);
 }
 
 Scenario DrawLeases(const SeedOptions& options, const WorldConfig& usual) {
-  Draws draws(options.seed, Stream::kShape, kLeases, 1);
+  Draws draws(options.seed, ShapeKey::kLeases, 1);
   Scenario scenario{.seed = options.seed, .config = usual};
   WorldConfig& config = scenario.config;
   // A shorter run has no room for these events.
@@ -173,7 +171,7 @@ Scenario DrawLeases(const SeedOptions& options, const WorldConfig& usual) {
       options.operations_per_second.value_or(40) * config.length_us / kSecond;
   scenario.operations = DrawOperations(options.seed, config.clients, operations,
                                        scenario.EndUs() * 85 / 100);
-  Draws reigns(options.seed, Stream::kShape, kLeases, 3);
+  Draws reigns(options.seed, ShapeKey::kLeases, 3);
   if (reigns.Chance(kShortReigns)) {
     DrawShortReigns(&scenario, &reigns);
   } else if (reigns.Chance(kReturningLeader)) {
@@ -182,7 +180,7 @@ Scenario DrawLeases(const SeedOptions& options, const WorldConfig& usual) {
     DrawLeaders(&scenario, &draws);
   }
   DrawClients(&scenario, &draws);
-  Draws power(options.seed, Stream::kShape, kLeases, 2);
+  Draws power(options.seed, ShapeKey::kLeases, 2);
   if (power.Chance(400'000)) DrawPowerCuts(&scenario, &power);
   const auto by_time = [](const auto& a, const auto& b) {
     return a.at_us < b.at_us;

@@ -5,8 +5,8 @@
 #include <variant>
 
 #include "sim/scenario/coincidences.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/workloads.h"
-#include "sim/scenario/worlds.h"
 #include "sim/world/durations.h"
 
 namespace raregistry::sim {
@@ -36,7 +36,7 @@ void AddWorkload(const std::string& name, Draws* draws, Scenario* scenario) {
   if (name == "rejoin") return AddRejoin(scenario);
   WorkloadSpec spec{name};
   AddWorkload(KindOf(spec).needs, draws, scenario);
-  Draws apart(scenario->seed, Stream::kShape, 44);
+  Draws apart(scenario->seed, ShapeKey::kOptionsApart);
   for (const WorkloadOption& option : KindOf(spec).options) {
     Draws* const from = option.drawn_apart ? &apart : draws;
     spec.Set(option.name, static_cast<uint32_t>(from->Between(
@@ -46,7 +46,7 @@ void AddWorkload(const std::string& name, Draws* draws, Scenario* scenario) {
 }
 
 void Require(const std::string& workload, Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kShape, 41);
+  Draws draws(scenario->seed, ShapeKey::kRequiredWorkload);
   AddWorkload(workload, &draws, scenario);
 }
 
@@ -100,7 +100,7 @@ void AddAccounts(Scenario* scenario) {
 }
 
 void AddLoss(LoseCluster loss, Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kShape, 42);
+  Draws draws(scenario->seed, ShapeKey::kLoss);
   const int64_t heal_us = scenario->plan.heal_at_us;
   loss.grows = draws.Chance(500'000) && !loss.everywhere &&
                loss.way_back != RecoveryMethod::kFormat;
@@ -122,7 +122,7 @@ void AddLoss(LoseCluster loss, Scenario* scenario) {
 }
 
 void AddRestore(Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kShape, 43);
+  Draws draws(scenario->seed, ShapeKey::kRestore);
   const bool empty = draws.Chance(200'000);
   if (!empty) Require("backups", scenario);
   AddLoss({empty ? RecoveryMethod::kRestoreEmpty : RecoveryMethod::kRestore,
@@ -133,7 +133,7 @@ void AddRestore(Scenario* scenario) {
 // Nodes with small budgets queue requests, pace their syncs, and take snapshots
 // over many turns.
 void DrawSmallBudgets(Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kShape, 49);
+  Draws draws(scenario->seed, ShapeKey::kSmallBudgets);
   registry::Limits& limits = scenario->config.bounds.node;
   if (draws.Chance(250'000)) limits.work_per_turn = 8'000 << draws.Below(6);
   if (draws.Chance(150'000)) limits.request_bytes = 16'000;
@@ -147,7 +147,7 @@ void DrawSmallBudgets(Scenario* scenario) {
 }
 
 void DrawReportsForTop(Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kShape, 76);
+  Draws draws(scenario->seed, ShapeKey::kReports);
   for (WorkloadSpec& spec : scenario->workloads) {
     if (spec.name == "actors" && draws.Chance(250'000)) spec.Set("reports", 1);
   }
@@ -160,7 +160,7 @@ void DrawShortages(Scenario* scenario) {
       scenario->config.distance.round_trip_us > 0) {
     return;
   }
-  Draws draws(scenario->seed, Stream::kShape, 50);
+  Draws draws(scenario->seed, ShapeKey::kShortages);
   const WorkloadSpec& only = scenario->workloads.front();
   Bounds& bounds = scenario->config.bounds;
   if (only.name == "actors" && only.Has("operators")) {
@@ -181,7 +181,7 @@ uint32_t AllClients(const Scenario& scenario) {
 
 // Half of the clients reach only some nodes, until the heal.
 void AddClientCuts(Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kShape, 48);
+  Draws draws(scenario->seed, ShapeKey::kClientCuts);
   const int64_t heal_us = scenario->plan.heal_at_us;
   for (uint32_t client = 0; client < AllClients(*scenario); ++client) {
     if (draws.Chance(500'000)) continue;
@@ -275,7 +275,7 @@ bool IsAllowed(const Scenario& scenario) {
 }
 
 Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
-  Draws draws(options.seed, Stream::kShape, 40);
+  Draws draws(options.seed, ShapeKey::kMixed);
   Scenario scenario = DrawCluster(options, draws.Chance(250'000) ? 5 : 3);
   scenario.plan.lingering.clear();
   // Programs get little done under a full plan, so most runs have only a part.
@@ -318,7 +318,7 @@ Scenario DrawMixed(const SeedOptions& options, std::string_view only) {
 }
 
 std::optional<Scenario> DrawSlowSite(const SeedOptions& options) {
-  Draws draws(options.seed, Stream::kShape, 63);
+  Draws draws(options.seed, ShapeKey::kSlowSite);
   const bool distant = options.profile == Profile::kDistant;
   if ((!distant && options.profile != Profile::kAll) ||
       !draws.Chance(distant ? 100'000 : 20'000)) {

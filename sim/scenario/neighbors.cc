@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "sim/scenario/worlds.h"
+#include "sim/scenario/parts.h"
 #include "sim/world/random.h"
 
 namespace raregistry::sim {

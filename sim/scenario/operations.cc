@@ -275,7 +275,7 @@ void Add(TimedOperation operation, std::vector<TimedOperation>* all) {
 std::vector<TimedOperation> DrawOperations(uint64_t seed, uint32_t clients,
                                            int64_t operations,
                                            int64_t last_us) {
-  Draws draws(seed, Stream::kShape, 3);
+  Draws draws(seed, ShapeKey::kBursts);
   const bool in_bursts = draws.Chance(300'000);
   const int64_t drawn_burst = draws.Between(2, 10);
   const int64_t burst = in_bursts ? drawn_burst : 1;
@@ -352,7 +352,7 @@ std::vector<TimedOperation> DrawChanges(uint64_t seed, uint32_t nodes,
 }
 
 Walk DrawWalk(uint64_t seed) {
-  const uint64_t drawn = Draws(seed, Stream::kShape, 6).Below(4);
+  const uint64_t drawn = Draws(seed, ShapeKey::kWalk).Below(4);
   if (drawn == 0) return Walk::kAllSizes;
   return drawn == 1 ? Walk::kReplaceAll : Walk::kRandom;
 }

@@ -25,9 +25,6 @@
 namespace raregistry::sim {
 namespace {
 
-// Draws of their own among those of the shape.
-constexpr uint64_t kQuiet = 7;
-constexpr uint64_t kHandOvers = 8;
 // Chance, per million, that a seed of all faults draws such a world instead.
 constexpr uint32_t kQuietAmongAll = 60'000;
 
@@ -94,7 +91,7 @@ void DrawReturns(const WorldConfig& config, FaultPlan* plan, Draws* draws) {
 // Often enough that each client is refused again and again, because all of them
 // ask in the middle.
 void AddHandOvers(Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kShape, kHandOvers);
+  Draws draws(scenario->seed, ShapeKey::kHandOvers);
   const WorldConfig& config = scenario->config;
   const int64_t last_us = scenario->EndUs() * 85 / 100;
   int64_t at_us = scenario->LeaderDueUs();
@@ -122,11 +119,11 @@ bool IsQuiet(const SeedOptions& options) {
   if (options.profile == Profile::kQuiet) return !options.plan.has_value();
   return options.profile == Profile::kAll && !options.plan.has_value() &&
          !options.nodes.has_value() && !options.standard &&
-         Draws(options.seed, Stream::kShape, kQuiet).Chance(kQuietAmongAll);
+         Draws(options.seed, ShapeKey::kQuiet).Chance(kQuietAmongAll);
 }
 
 Scenario DrawQuiet(const SeedOptions& options, const WorldConfig& usual) {
-  Draws draws(options.seed, Stream::kShape, kQuiet, 1);
+  Draws draws(options.seed, ShapeKey::kQuiet, 1);
   Scenario scenario{.seed = options.seed, .config = usual};
   WorldConfig& config = scenario.config;
   config.nodes = DrawNodes(options, &draws);

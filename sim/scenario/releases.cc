@@ -6,12 +6,11 @@
 
 #include "raft/base/behavior.h"
 #include "sim/scenario/mixed.h"
-#include "sim/scenario/worlds.h"
+#include "sim/scenario/parts.h"
 
 namespace raregistry::sim {
 namespace {
 
-constexpr uint64_t kReleasesKey = 72;
 constexpr uint64_t kOlderReleases = 2;
 
 // `newest` is 0 for the current release, and 1 for the release before it.
@@ -40,7 +39,7 @@ void AddChangesOfRelease(Draws* draws, Scenario* scenario) {
 void DrawMixedReleases(const SeedOptions& options, bool may_restart,
                        Scenario* scenario) {
   WorldConfig& config = scenario->config;
-  Draws draws(options.seed, Stream::kShape, kReleasesKey);
+  Draws draws(options.seed, ShapeKey::kReleases);
   // The rules of degraded runs demand service on slow links, where release 1.5
   // is known to lose leases.
   if (options.standard || options.plan.has_value() || config.nodes < 2 ||

@@ -7,8 +7,8 @@
 #include "sim/scenario/coincidences.h"
 #include "sim/scenario/extremes.h"
 #include "sim/scenario/features.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/releases.h"
-#include "sim/scenario/worlds.h"
 #include "sim/world/durations.h"
 #include "sim/world/random.h"
 
@@ -30,14 +30,14 @@ constexpr uint32_t kUnfounded = 200'000;
 constexpr uint32_t kWatches = 500'000;
 
 uint32_t DrawNodes(uint64_t seed) {
-  return Draws(seed, Stream::kShape, 1).Chance(500'000) ? 3 : 5;
+  return Draws(seed, ShapeKey::kNodes).Chance(500'000) ? 3 : 5;
 }
 
 // Swarm: in most seeds what ships, in the others a random few made small.
 constexpr uint32_t kTinyBounds = 400'000;
 
 Bounds DrawBounds(uint64_t seed) {
-  Draws draws(seed, Stream::kShape, 4);
+  Draws draws(seed, ShapeKey::kBounds);
   Bounds bounds;
   if (!draws.Chance(kTinyBounds)) return bounds;
   const auto shrink = [&draws](uint64_t* bound,
@@ -105,7 +105,7 @@ WorldConfig DrawConfig(const SeedOptions& options) {
   config.links.jitter_us = draws.Between(10, 300);
   config.bounds = DrawBounds(options.seed);
   // Simulated loads are too light for the real thresholds of the SyncPacer.
-  if (Draws pacing(options.seed, Stream::kShape, 61);
+  if (Draws pacing(options.seed, ShapeKey::kSyncPacing);
       options.profile == Profile::kDisk && pacing.Chance(250'000)) {
     config.bounds.node.sync_spacing_us =
         static_cast<uint64_t>(pacing.Between(2'000, 20'000));
@@ -151,13 +151,14 @@ void DrawBeginning(const SeedOptions& options, Scenario* scenario) {
       std::ranges::any_of(scenario->plan.faults, [](const TimedFault& timed) {
         return std::holds_alternative<ChangeRelease>(timed.fault);
       });
-  config.unfounded = !config.old_release && !options.plan.has_value() &&
-                     Draws(options.seed, Stream::kShape, 10).Chance(kUnfounded);
+  config.unfounded =
+      !config.old_release && !options.plan.has_value() &&
+      Draws(options.seed, ShapeKey::kUnfounded).Chance(kUnfounded);
 }
 
 // From one voter to all: the others are there to join.
 void DrawFirstVoters(uint64_t seed, Walk walk, WorldConfig* config) {
-  Draws draws(seed, Stream::kShape, 5);
+  Draws draws(seed, ShapeKey::kFirstVoters);
   const uint32_t fixed = FirstVotersOf(walk);
   if (fixed > 0) config->nodes = kWalkNodes;
   config->first_voters =
@@ -191,7 +192,7 @@ Scenario DrawScenario(const SeedOptions& options) {
   }
   scenario.config.beyond_minority =
       !options.plan.has_value() &&
-      Draws(options.seed, Stream::kShape, 3).Chance(kBeyondMinority);
+      Draws(options.seed, ShapeKey::kBeyondMinority).Chance(kBeyondMinority);
   if (options.plan.has_value()) {
     scenario.plan = *options.plan;
   } else {
@@ -209,8 +210,8 @@ Scenario DrawScenario(const SeedOptions& options) {
   DrawBeginning(options, &scenario);
   scenario.config.watches =
       !options.plan.has_value() &&
-      Draws(options.seed, Stream::kShape, 11).Chance(kWatches);
-  Draws draws(options.seed, Stream::kShape, 2);
+      Draws(options.seed, ShapeKey::kWatches).Chance(kWatches);
+  Draws draws(options.seed, ShapeKey::kOperationRate);
   const int64_t drawn = draws.Between(40, 70);
   const int64_t operations =
       options.operations_per_second.value_or(drawn) * options.seconds;
@@ -219,7 +220,7 @@ Scenario DrawScenario(const SeedOptions& options) {
   DrawCoincidences(options, &scenario);
   DrawFeatures(options, walk, &scenario);
   DrawMixedReleases(options, HasCrashes(options.profile), &scenario);
-  DrawExtremes(kClusterWorld, options, &scenario);
+  DrawExtremes(options, &scenario);
   return scenario;
 }
 

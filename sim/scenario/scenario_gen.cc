@@ -13,9 +13,9 @@
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
 #include "sim/scenario/mixed.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/scenario_text.h"
 #include "sim/scenario/workloads.h"
-#include "sim/scenario/worlds.h"
 
 namespace raregistry::sim {
 namespace {

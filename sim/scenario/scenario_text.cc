@@ -17,13 +17,13 @@
 #include "sim/rules/rules.h"
 #include "sim/scenario/field_text.h"
 #include "sim/scenario/operation_forms.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/scenario_checks.h"
 #include "sim/scenario/spelling.h"
 #include "sim/scenario/statement.h"
 #include "sim/scenario/time_text.h"
 #include "sim/scenario/workload_text.h"
 #include "sim/scenario/workloads.h"
-#include "sim/scenario/worlds.h"
 
 namespace raregistry::sim {
 namespace {

@@ -7,8 +7,8 @@
 
 #include "absl/status/status.h"
 #include "sim/scenario/field_text.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/scenario_text.h"
-#include "sim/scenario/worlds.h"
 
 namespace raregistry::sim {
 

@@ -17,9 +17,6 @@
 namespace raregistry::sim {
 namespace {
 
-// For this long after the heal, only the programs have faults.
-constexpr int64_t kProgramFaultsAloneUs = 3'000'000;
-
 // Only `mixed` has full disks and lasting faults.
 Scenario DrawPlainCluster(const SeedOptions& options, uint32_t usual_nodes,
                           bool wild_clocks = false) {
@@ -45,7 +42,7 @@ RecoveryMethod DrawWayBack(Draws* draws) {
 // Backups of several pieces, and recoveries with unequal leases.
 void DrawBackupsAndLeases(NamesLine* line, Scenario* scenario) {
   NamesLine& names = *line;
-  Draws draws(scenario->seed, Stream::kShape, 2);
+  Draws draws(scenario->seed, ShapeKey::kRecovery);
   const bool restores = names.way_back == RecoveryMethod::kRestore;
   if (draws.Chance(400'000) || restores) {
     names.backup_clients = static_cast<uint32_t>(draws.Between(1, 2));
@@ -66,11 +63,13 @@ void DrawBackupsAndLeases(NamesLine* line, Scenario* scenario) {
   scenario->config.length_us += names.operators ? 4'000'000 : 2'000'000;
 }
 
-// The worlds `names`, `http`, `records` and `updates`.
-Scenario DrawPrograms(std::string_view world, const SeedOptions& options) {
+enum class Clients : uint8_t { kNames, kUpdates, kHttp, kHttpRecords };
+
+template <Clients kClients>
+Scenario DrawPrograms(const SeedOptions& options) {
   Scenario scenario = DrawPlainCluster(options, /*usual_nodes=*/3);
-  NamesLine names{.updates = world == "updates",
-                  .http_records = world == "records"};
+  NamesLine names{.updates = kClients == Clients::kUpdates,
+                  .http_records = kClients == Clients::kHttpRecords};
   registry::Limits& limits = scenario.config.bounds.node;
   Draws draws(options.seed, Stream::kShape);
   names.operators = draws.Chance(400'000);
@@ -80,7 +79,7 @@ Scenario DrawPrograms(std::string_view world, const SeedOptions& options) {
   names.restore_everywhere =
       (names.way_back == RecoveryMethod::kRestore ||
        names.way_back == RecoveryMethod::kRestoreEmpty) &&
-      Draws(options.seed, Stream::kShape, 2).Chance(300'000);
+      Draws(options.seed, ShapeKey::kRecovery).Chance(300'000);
   scenario.config.length_us =
       std::max(scenario.config.length_us,
                scenario.plan.heal_at_us + RecoveryUs(names.way_back));
@@ -90,17 +89,18 @@ Scenario DrawPrograms(std::string_view world, const SeedOptions& options) {
   scenario.config.accounts = names.operators &&
                              names.way_back == RecoveryMethod::kNotNeeded &&
                              draws.Chance(400'000);
-  if (world == "names") {
+  if (kClients == Clients::kNames) {
     DrawBackupsAndLeases(&names, &scenario);
-    const uint64_t kind = Draws(options.seed, Stream::kShape, 30).Below(4);
+    const uint64_t kind =
+        Draws(options.seed, ShapeKey::kBusyOrEmbedded).Below(4);
     names.busy_program =
         kind == 0 && !has_quota && limits.requests_per_second == 0;
     names.embedded_members = kind == 1;
   } else {
     names.way_back = RecoveryMethod::kNotNeeded;
   }
-  if (world == "http" || world == "records") {
-    Draws sizes(options.seed, Stream::kShape, 1);
+  if (kClients == Clients::kHttp || names.http_records) {
+    Draws sizes(options.seed, ShapeKey::kHttpClients);
     names.programs = static_cast<uint32_t>(sizes.Between(1, 2));
     names.http_clients = static_cast<uint32_t>(sizes.Between(2, 4));
   }
@@ -135,17 +135,17 @@ Scenario DrawActors(const SeedOptions& options) {
 }
 
 // Half of the runs have the fault families of `mixed`.
-Scenario DrawMessages(const SeedOptions& options, bool subscriptions) {
-  Draws draws(options.seed, Stream::kShape, 46);
+template <bool kSubscriptions>
+Scenario DrawMessages(const SeedOptions& options) {
+  Draws draws(options.seed, ShapeKey::kMessages);
   Scenario scenario = draws.Chance(500'000) ? DrawMixed(options, "actors")
                                             : DrawActors(options);
   for (WorkloadSpec& spec : scenario.workloads) {
     if (spec.name != "actors") continue;
     spec.Set("messages", 1);
-    spec.Set("subscriptions", subscriptions ? 1 : 0);
-    if (subscriptions && draws.Chance(200'000)) spec.Set("full_hosts", 1);
+    spec.Set("subscriptions", kSubscriptions ? 1 : 0);
+    if (kSubscriptions && draws.Chance(200'000)) spec.Set("full_hosts", 1);
   }
-  if (options.profile == Profile::kHealthy) scenario.plan.faults.clear();
   return scenario;
 }
 
@@ -204,8 +204,9 @@ void AddFaultsOfArchives(Draws* draws, Scenario* scenario) {
 
 // A third of the runs have the fault families of `mixed`. The others have few
 // faults, so that the actors are busy and the archives grow.
-Scenario DrawPast(SeedOptions options) {
-  Draws draws(options.seed, Stream::kShape, 71);
+Scenario DrawPast(const SeedOptions& given) {
+  SeedOptions options = given;
+  Draws draws(options.seed, ShapeKey::kPast);
   const bool focused =
       options.profile == Profile::kAll && draws.Chance(667'000);
   if (focused) options.profile = Profile::kHealthy;
@@ -222,7 +223,8 @@ Scenario DrawPast(SeedOptions options) {
   return scenario;
 }
 
-Scenario DrawRejoin(SeedOptions options) {
+Scenario DrawRejoin(const SeedOptions& given) {
+  SeedOptions options = given;
   Draws draws(options.seed, Stream::kShape);
   options.seconds *= 3;  // A rejoin takes seconds.
   Scenario scenario = DrawCluster(options, draws.Chance(500'000) ? 3 : 5);
@@ -288,252 +290,130 @@ Scenario DrawProxies(const SeedOptions& options) {
   return scenario;
 }
 
-Scenario DrawWithWorkloads(std::string_view world, const SeedOptions& options) {
-  if (world == "actors") return DrawActors(options);
-  if (world == "top") return DrawTop(options);
-  if (world == "proxies") return DrawProxies(options);
-  if (world == "past") return DrawPast(options);
-  if (world == "messages" || world == "subscriptions") {
-    return DrawMessages(options, world == "subscriptions");
-  }
-  if (world == "rejoin" || world == kMixedWorld) {
-    Scenario drawn =
-        world == "rejoin" ? DrawRejoin(options) : DrawMixed(options);
-    if (options.profile == Profile::kHealthy) drawn.plan.faults.clear();
-    return drawn;
-  }
-  if (world != "race") return DrawPrograms(world, options);
+Scenario DrawRace(const SeedOptions& options) {
   Scenario scenario = DrawPlainCluster(options, /*usual_nodes=*/5);
   Expand({.programs = 200, .race = true}, &scenario);
   return scenario;
 }
 
+void ClearIfHealthy(const SeedOptions& options, Scenario* scenario) {
+  if (options.profile == Profile::kHealthy) scenario->plan.faults.clear();
+}
+
+void DrawOldReleases(const SeedOptions& options, Scenario* scenario) {
+  DrawMixedReleases(options, HasCrashes(options.profile), scenario);
+}
+
+std::vector<WorldKind> MakeWorldKinds() {
+  using enum Profile;
+  using Additions = std::vector<WorldKind::Addition>;
+  const Additions usual = {DrawFeaturesOfWorkloads, DrawExtremes};
+  const Additions cleared = {ClearIfHealthy, usual[0], usual[1]};
+  // These profiles depend on the clients of the cluster world.
+  const std::vector scripted = {kQuiet, kLeases, kCorners, kAccounts,
+                                kDegraded};
+  const std::vector nearby = {kQuiet,    kLeases,   kCorners,
+                              kAccounts, kDegraded, kDistant};
+  return {
+      {.name = kClusterWorld,
+       .base = DrawScenario,
+       .without = {},
+       .required_rules = {{kLeases, "lease_bound"},
+                          {kQuiet, "answered_at_once"},
+                          {kCorners,
+                           "slow_link_catch_up log_stands_still watch_time"},
+                          {kDegraded,
+                           "writes_commit names_kept views_recent "
+                           "views_catch_up leader_stays"},
+                          {kDisk, "lost_copy"}},
+       .has_programs = false},
+      {"names",
+       DrawPrograms<Clients::kNames>,
+       usual,
+       scripted,
+       {{kHealthy, "learns_of_removal"}}},
+      {"http", DrawPrograms<Clients::kHttp>, usual, scripted},
+      {"updates", DrawPrograms<Clients::kUpdates>, usual, scripted},
+      {"race", DrawRace, usual, scripted},
+      {.name = "rejoin",
+       .base = DrawRejoin,
+       .then = cleared,
+       .without = scripted,
+       .required_rules = {{kAll, "lost_majority_waits"}},
+       .nodes_max = 5},
+      {"actors", DrawActors, usual, scripted},
+      {"records", DrawPrograms<Clients::kHttpRecords>, usual, scripted},
+      {"messages", DrawMessages</*kSubscriptions=*/false>, cleared, scripted},
+      {"subscriptions", DrawMessages</*kSubscriptions=*/true>, cleared,
+       scripted},
+      {"past", DrawPast, usual, scripted},
+      {"top", DrawTop, usual, scripted},
+      {"proxies", DrawProxies, usual, scripted},
+      {"neighbors", DrawNeighbors, {}, nearby, {{kAll, "Neighbors"}}},
+      {"incidents", DrawIncidents, {}, nearby, {{kAll, "Diagnosis"}}},
+      {.name = kMixedWorld,
+       .base = [](const SeedOptions& options) { return DrawMixed(options); },
+       .then = {ClearIfHealthy, DrawFeaturesOfWorkloads, DrawOldReleases,
+                DrawExtremesWithLargestRequests},
+       .without = {kQuiet, kLeases, kCorners, kAccounts},
+       .required_rules =
+           {{kAll,
+             "earlier_life_answers_nothing Backups Messages Service Names HTTP "
+             "Actors Rejoining past_is_exact past_is_readable past_has_no_gap "
+             "past_time_is_true archive_yields archive_is_bounded "
+             "undo_saves_first undo_follows_plan Disaster"}},
+       .instead = DrawSlowSite,
+       .requires_pairs = true}};
+}
+
 }  // namespace
 
+const std::vector<WorldKind>& WorldKinds() {
+  static const auto* const kKinds = new std::vector(MakeWorldKinds());
+  return *kKinds;
+}
+
+const WorldKind& KindOfWorld(std::string_view name) {
+  const auto found = std::ranges::find(WorldKinds(), name, &WorldKind::name);
+  CHECK(found != WorldKinds().end());
+  return *found;
+}
+
 std::vector<std::string> Worlds() {
-  return {kClusterWorld, "names",         "http",      "updates",
-          "race",        "rejoin",        "actors",    "records",
-          "messages",    "subscriptions", "past",      "top",
-          "proxies",     "neighbors",     "incidents", kMixedWorld};
+  std::vector<std::string> names;
+  for (const WorldKind& kind : WorldKinds()) names.emplace_back(kind.name);
+  return names;
 }
 
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
-  if (world == kClusterWorld) return "";
-  if ((world == "neighbors" || world == "incidents") &&
-      options.profile == Profile::kDistant) {
-    return "--world=" + std::string(world) + " has no --profile=distant";
+  const WorldKind& kind = KindOfWorld(world);
+  const std::string flag = "--world=" + std::string(world);
+  if (options.nodes > kind.nodes_max) {
+    return flag + " has at most " + std::to_string(kind.nodes_max) + " nodes";
   }
-  if (world == "rejoin" && options.nodes > 5U) {
-    return "--world=rejoin has at most 5 nodes";
-  }
-  if (options.operations_per_second.has_value() || options.standard ||
-      options.crash_points.has_value() || options.disk_life.has_value()) {
+  if (kind.has_programs &&
+      (options.operations_per_second.has_value() || options.standard ||
+       options.crash_points.has_value() || options.disk_life.has_value())) {
     return "--operations, --standard, --crash_points and --disk_life need "
            "--world=cluster";
   }
-  // These profiles depend on the clients of the cluster world.
-  for (const Profile profile :
-       {Profile::kQuiet, Profile::kLeases, Profile::kCorners,
-        Profile::kAccounts, Profile::kDegraded}) {
-    if (options.profile != profile) continue;
-    if (profile == Profile::kDegraded && world == kMixedWorld) continue;
-    return "--profile=" + std::string(ToString(profile)) +
-           " needs --world=cluster" +
-           (profile == Profile::kDegraded ? " or --world=mixed" : "");
-  }
-  return "";
+  if (kind.Has(options.profile)) return "";
+  const std::string profile =
+      "--profile=" + std::string(ToString(options.profile));
+  if (options.profile == Profile::kDistant) return flag + " has no " + profile;
+  return profile + " needs --world=cluster" +
+         (KindOfWorld(kMixedWorld).Has(options.profile) ? " or --world=mixed"
+                                                        : "");
 }
 
 Scenario DrawWorld(std::string_view world, const SeedOptions& options) {
-  CHECK_EQ(std::ranges::count(Worlds(), world), 1);
-  if (world == kClusterWorld) return DrawScenario(options);
-  if (world == "neighbors") return DrawNeighbors(options);
-  if (world == "incidents") return DrawIncidents(options);
-  if (world == kMixedWorld) {
-    if (auto slow = DrawSlowSite(options)) return *std::move(slow);
+  const WorldKind& kind = KindOfWorld(world);
+  if (kind.instead != nullptr) {
+    if (auto special = kind.instead(options)) return *std::move(special);
   }
-  Scenario scenario = DrawWithWorkloads(world, options);
-  DrawFeaturesOfWorkloads(options, &scenario);
-  if (world == kMixedWorld) {
-    DrawMixedReleases(options, HasCrashes(options.profile), &scenario);
-  }
-  DrawExtremes(world, options, &scenario);
+  Scenario scenario = kind.base(options);
+  for (const WorldKind::Addition add : kind.then) add(options, &scenario);
   return scenario;
-}
-
-void Expand(const NamesLine& line, Scenario* scenario) {
-  const auto add = [scenario](const char* name) -> WorkloadSpec& {
-    return scenario->workloads.emplace_back(WorkloadSpec{name});
-  };
-  WorkloadSpec& programs = add(line.actors ? "actors" : "names");
-  programs.Set("programs", line.programs)
-      .Set("operators", line.operators)
-      .Set("small", line.small_programs);
-  if (line.actors) {
-    programs.Set("broken_leases", line.broken_leases);
-  } else {
-    programs.Set("race", line.race)
-        .Set("updates", line.updates)
-        .Set("long_lease_ms", line.long_lease_ms);
-  }
-  if (line.http_clients > 0) {
-    add("http")
-        .Set("clients", line.http_clients)
-        .Set("records", line.http_records);
-  }
-  const bool restores = line.way_back == RecoveryMethod::kRestore;
-  if (line.backup_clients > 0 || restores) {
-    add("backups").Set("clients", std::max(line.backup_clients, 1U));
-  }
-  if (line.way_back != RecoveryMethod::kNotNeeded) {
-    const bool everywhere =
-        line.restore_everywhere &&
-        (restores || line.way_back == RecoveryMethod::kRestoreEmpty);
-    return AddDisaster({line.way_back, everywhere}, scenario);
-  }
-  scenario->config.embedded |= line.embedded_members;
-  if (line.busy_program &&
-      scenario->config.bounds.node.sessions_per_account == 0) {
-    add("busy");
-  }
-}
-
-Scenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes) {
-  Scenario scenario{.seed = options.seed};
-  scenario.config.nodes = options.nodes.value_or(usual_nodes);
-  scenario.config.clients = 1;
-  DrawDistance(options, &scenario.config);
-  scenario.plan = DrawFaultPlan({.seed = options.seed,
-                                 .profile = options.profile,
-                                 .nodes = scenario.config.nodes,
-                                 .clients = scenario.config.clients,
-                                 .heal_at_us = options.LengthUs() / 2,
-                                 .linger_us = scenario.ProgressDueUs()});
-  scenario.config.length_us = scenario.plan.heal_at_us + kProgramFaultsAloneUs;
-  return scenario;
-}
-
-void DrawSmallMembers(Draws* draws, registry::Limits* limits) {
-  const uint64_t changes[] = {2, 10, 50};
-  const uint64_t forgets = draws->Below(3);
-  if (draws->Chance(500'000)) limits->history_changes = changes[forgets];
-  const uint64_t every[] = {1'000, 4'000, 16'000};
-  const uint64_t saves = draws->Below(3);
-  if (draws->Chance(500'000)) {
-    limits->snapshot_bytes = every[saves];
-    limits->snapshot_soonest_bytes = every[saves];
-  }
-}
-
-void KeepDistantActorsFast(Scenario* scenario) {
-  if (scenario->config.distance.round_trip_us == 0) return;
-  for (WorkloadSpec& spec : scenario->workloads) {
-    if (spec.name == "actors") spec.Set("small", 0);
-  }
-}
-
-bool HasCrashes(Profile profile) {
-  return profile != Profile::kHealthy && profile != Profile::kNet &&
-         profile != Profile::kClock;
-}
-
-namespace {
-
-// The next cluster can reuse terms. Unlike TCP, the simulated network would
-// hand it a late duplicate from the lost cluster's leader of such a term.
-void DropDuplicatesBeforeLoss(int64_t at_us, std::vector<TimedFault>* faults) {
-  for (TimedFault& timed : *faults) {
-    std::visit(
-        [&](auto& fault) {
-          if constexpr (requires { fault.profile.duplicate; }) {
-            if (timed.at_us <= at_us &&
-                fault.length_us >
-                    at_us - timed.at_us - SimNetwork::kDuplicateLateUs) {
-              fault.profile.duplicate = 0;
-            }
-          }
-        },
-        timed.fault);
-  }
-}
-
-}  // namespace
-
-void AddFault(int64_t at_us, Fault fault, Scenario* scenario) {
-  std::vector<TimedFault>& faults = scenario->plan.faults;
-  // Formatting waits until all duplicates have arrived.
-  if (const auto* loss = std::get_if<LoseCluster>(&fault);
-      loss != nullptr && loss->way_back != RecoveryMethod::kFormat) {
-    DropDuplicatesBeforeLoss(at_us, &faults);
-  }
-  faults.push_back({at_us, std::move(fault)});
-  std::ranges::stable_sort(faults, {}, &TimedFault::at_us);
-}
-
-void AddOperations(const std::vector<TimedOperation>& more,
-                   Scenario* scenario) {
-  std::vector<TimedOperation>& all = scenario->operations;
-  all.insert(all.end(), more.begin(), more.end());
-  std::ranges::stable_sort(all, {}, &TimedOperation::at_us);
-}
-
-void AddMemberChanges(Scenario* scenario) {
-  WorldConfig& config = scenario->config;
-  const uint64_t seed = scenario->seed;
-  const int64_t last_us = scenario->plan.heal_at_us - config.call_deadline_us;
-  config.first_voters =
-      1 +
-      static_cast<uint32_t>(Draws(seed, Stream::kShape, 5).Below(config.nodes));
-  AddOperations(DrawTransfers(seed, config.nodes, config.clients, last_us),
-                scenario);
-  AddOperations(DrawChanges(seed, config.nodes, config.clients, last_us),
-                scenario);
-  // Even a short run adds the last node.
-  const raft::MemberChange add{.node = {static_cast<uint8_t>(config.nodes), 1},
-                               .to = raft::Standing::kLearner,
-                               .promote = true};
-  AddOperations({{.at_us = scenario->plan.heal_at_us / 4,
-                  .body = registry::ChangeMembersRequest{{add}}}},
-                scenario);
-}
-
-void AddRejoin(Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kShape, 31);
-  const auto below = [&draws](uint32_t end) {
-    return static_cast<uint32_t>(draws.Below(end));
-  };
-  const uint32_t nodes = scenario->config.nodes;
-  WorkloadSpec& spec = scenario->workloads.emplace_back(WorkloadSpec{"rejoin"});
-  spec.Set("silence_ms", below(1'500));
-  if (nodes == 5 && draws.Chance(300'000)) spec.Set("remove", 1 + below(nodes));
-  if (draws.Chance(500'000)) scenario->config.first_voters = 1 + below(3);
-  for (int64_t at_us = draws.Exponential(kSecond / 2);
-       at_us < scenario->plan.heal_at_us;
-       at_us += draws.Exponential(kSecond / 2)) {
-    const Victim victim{below(nodes)};
-    const uint32_t kind = below(7);
-    if (kind < 2) {
-      AddFault(at_us, CloneNode{victim, kind == 0, below(3 * kSecond)},
-               scenario);
-    } else {
-      AddFault(at_us,
-               WipeDisk{victim, kind == 2, kind == 3,
-                        draws.Exponential(kSecond / 4)},
-               scenario);
-    }
-  }
-}
-
-void AddDisaster(const LoseCluster& disaster, Scenario* scenario) {
-  Draws draws(scenario->seed, Stream::kFaults);
-  // Often at once, when some disks lack what others have acknowledged.
-  const int64_t later_us =
-      draws.Chance(600'000) ? 1 : draws.Between(1, 800'000);
-  const int64_t quiet_us = disaster.way_back == RecoveryMethod::kFormat
-                               ? SimNetwork::kDuplicateLateUs
-                               : 0;
-  const int64_t at_us = scenario->plan.heal_at_us + quiet_us + later_us;
-  AddFault(at_us, disaster, scenario);
 }
 
 }  // namespace raregistry::sim

@@ -2,70 +2,49 @@
 #ifndef RAREGISTRY_SIM_SCENARIO_WORLDS_H_
 #define RAREGISTRY_SIM_SCENARIO_WORLDS_H_
 
+#include <algorithm>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
-#include "raft/base/fields.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/scenario.h"
-#include "sim/world/random.h"
 
 namespace raregistry::sim {
 
 inline constexpr char kClusterWorld[] = "cluster";
 inline constexpr char kMixedWorld[] = "mixed";
+
+struct WorldKind {
+  using Addition = void (*)(const SeedOptions&, Scenario*);
+
+  std::string_view name;
+  Scenario (*base)(const SeedOptions&);
+  std::vector<Addition> then = {};  // applied to the base in this order
+  std::vector<Profile> without;     // the profiles that it does not have
+  // A sweep with such a profile must exercise these rules, or these groups of
+  // rules/README.md. All other rules belong to `cluster` with Profile::kAll.
+  std::vector<std::pair<Profile, const char*>> required_rules = {};
+  // Returns the scenario of a seed that skips `base` and `then`.
+  std::optional<Scenario> (*instead)(const SeedOptions&) = nullptr;
+  uint32_t nodes_max = UINT32_MAX;
+  bool has_programs = true;
+  bool requires_pairs = false;  // of each workload with each family of faults
+
+  bool Has(Profile profile) const {
+    return std::ranges::count(without, profile) == 0;
+  }
+};
+const std::vector<WorldKind>& WorldKinds();
+const WorldKind& KindOfWorld(std::string_view name);  // It must exist.
 std::vector<std::string> Worlds();
 
 // Returns why the world does not take these options, or an empty text.
 std::string WhyNotDrawn(std::string_view world, const SeedOptions& options);
 Scenario DrawWorld(std::string_view world, const SeedOptions& options);
-
-// The `names` line of a scenario file abbreviates several workloads, embedded
-// nodes and a disaster. sim/workloads describes the options.
-struct NamesLine {
-  uint32_t programs = 3;
-  bool race = false;
-  bool operators = false;
-  RecoveryMethod way_back = RecoveryMethod::kNotNeeded;
-  bool small_programs = false;
-  uint32_t http_clients = 0;
-  bool restore_everywhere = false;
-  uint32_t backup_clients = 0;
-  uint32_t long_lease_ms = 0;
-  bool busy_program = false;
-  bool embedded_members = false;
-  bool updates = false;
-  bool actors = false;
-  bool broken_leases = false;
-  bool http_records = false;
-
-  RAREGISTRY_FIELDS(programs, race, operators, way_back, small_programs,
-                    http_clients, backup_clients, long_lease_ms,
-                    restore_everywhere, busy_program, embedded_members, updates,
-                    actors, broken_leases, http_records)
-};
-
-void Expand(const NamesLine& line, Scenario* scenario);
-
-// The parts that the presets share with mixed.h.
-
-// A cluster with one protocol client and all drawn faults, including lasting
-// ones.
-Scenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes);
-// Members that forget their history and take snapshots all the time.
-void DrawSmallMembers(Draws* draws, registry::Limits* limits);
-// With small limits, the final calls to actors take turns. At a distance, they
-// would exceed their timeout.
-void KeepDistantActorsFast(Scenario* scenario);
-bool HasCrashes(Profile profile);
-void AddFault(int64_t at_us, Fault fault, Scenario* scenario);
-void AddOperations(const std::vector<TimedOperation>& more, Scenario* scenario);
-void AddMemberChanges(Scenario* scenario);
-// Adds the workload `rejoin`, lost disks and clones.
-void AddRejoin(Scenario* scenario);
-// The disaster happens soon after the heal.
-void AddDisaster(const LoseCluster& disaster, Scenario* scenario);
 
 }  // namespace raregistry::sim
 

@@ -39,6 +39,56 @@ enum class Stream : uint64_t {
   kWallClock = 17,   // (node, number): the error of a wall clock
 };
 
+// Separate sequences within Stream::kShape. Choices that share a number always
+// come out together. A changed number changes the runs of its seeds.
+enum class ShapeKey : uint8_t {
+  kNodes = 1,
+  kHttpClients = 1,
+  kOperationRate = 2,
+  kRecovery = 2,
+  kBeyondMinority = 3,
+  kBursts = 3,
+  kBounds = 4,
+  kFirstVoters = 5,
+  kWalk = 6,
+  kQuiet = 7,
+  kHandOvers = 8,
+  kUnfounded = 10,
+  kWatches = 11,
+  kLeases = 11,
+  kCorners = 12,
+  kSecretsOfClients = 20,
+  kSecretsOfNodes = 21,
+  kAccountChanges = 22,
+  kDegraded = 30,
+  kBusyOrEmbedded = 30,
+  kRejoin = 31,
+  kMixed = 40,
+  kRequiredWorkload = 41,
+  kLoss = 42,
+  kRestore = 43,
+  kOptionsApart = 44,
+  kWallClockSpeed = 45,
+  kMessages = 46,
+  kPoisonMessages = 47,
+  kClientCuts = 48,
+  kSmallBudgets = 49,
+  kShortages = 50,
+  kSyncPacing = 61,
+  kDistance = 62,
+  kSlowSite = 63,
+  kExtremes = 70,
+  kPast = 71,
+  kReleases = 72,
+  kFeatures = 73,
+  kFrequentSnapshots = 74,
+  kCoincidences = 75,
+  kReports = 76,
+  kSnapshotBounds = 77,
+  kPages = 78,
+  kBatchBytes = 79,
+};
+
 // The draws of one purpose. Cheap to make: make one where it is needed, keyed
 // by what it is for, instead of keeping one.
 class Draws {
@@ -47,6 +97,9 @@ class Draws {
   constexpr Draws(uint64_t seed, Stream stream, Keys... keys)
       : key_(raft::Mix(seed, static_cast<uint64_t>(stream),
                        static_cast<uint64_t>(keys)...)) {}
+  template <typename... Keys>
+  constexpr Draws(uint64_t seed, ShapeKey key, Keys... keys)
+      : Draws(seed, Stream::kShape, key, keys...) {}
 
   constexpr uint64_t Next() { return raft::Mix(key_ ^ ++count_); }
 

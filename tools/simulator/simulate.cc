@@ -64,9 +64,9 @@ sim::Scenario ScenarioOf(const Options& options, const sim::SeedOptions& one) {
     scenario = options.scenario->scenario;
     scenario.seed = one.seed;
   } else {
-    scenario = options.world == sim::kClusterWorld
-                   ? sim::ScenarioOf(one)
-                   : sim::DrawWorld(options.world, one);
+    scenario = sim::KindOfWorld(options.world).has_programs
+                   ? sim::DrawWorld(options.world, one)
+                   : sim::ScenarioOf(one);
   }
   scenario.disabled_rules = options.sweep.disabled_rules;
   return scenario;
@@ -468,11 +468,11 @@ void ChooseWorld(Options* options) {
     }
   } else if (options->sweep.simulate) {
     return;
-  } else if (options->world != sim::kClusterWorld) {
+  } else if (sim::KindOfWorld(options->world).has_programs) {
     options->sweep.world = options->world;
   }
   std::vector<std::string> pairs;
-  if (options->world == sim::kMixedWorld && !options->one()) {
+  if (sim::KindOfWorld(options->world).requires_pairs && !options->one()) {
     pairs = sim::AllowedPairs();
   }
   options->sweep.simulate = [all = *options,

@@ -321,7 +321,7 @@ std::string WhyInvalidFlags(
     return "--require_judgments excludes --crash_points, --disk_life and the "
            "flags that inspect, shrink or write a run";
   }
-  const bool drawn_names = options.world != sim::kClusterWorld;
+  const bool drawn_names = sim::KindOfWorld(options.world).has_programs;
   if (drawn_names && options.scenario.has_value()) {
     return "a --scenario has its own world; omit --world";
   }

@@ -40,7 +40,7 @@ class MessagePlans {
  private:
   const uint64_t seed_;
   CallHistory* const history_;
-  const bool poisons_ = Draws(seed_, Stream::kShape, 47).Chance(300'000);
+  const bool poisons_ = Draws(seed_, ShapeKey::kPoisonMessages).Chance(300'000);
   std::map<uint64_t, Plan> plans_;
   std::map<uint64_t, int64_t> amounts_;  // of each message
   std::map<uint64_t, int64_t> spent_;    // by each handler

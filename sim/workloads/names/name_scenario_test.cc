@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/worlds.h"
 #include "sim/shrink.h"
 

@@ -8,6 +8,7 @@
 
 #include "gtest/gtest.h"
 #include "sim/scenario/mixed.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/workloads.h"
 #include "sim/scenario/worlds.h"
 #include "sim/shrink.h"
@@ -267,14 +268,15 @@ TEST(NameWorldTest, HoldersLearnOfRemovalsWithinALease) {
 TEST(NameWorldTest, EveryWorldWorksAtADistance) {
   Sums sums;
   for (const std::string& world : Worlds()) {
-    if (world == "race") continue;       // too large
-    if (world == "neighbors") continue;  // Its loads need quick commits.
-    if (world == "incidents") continue;  // Likewise.
-    // An HTTP run holds only about three names at this distance.
-    const uint64_t seeds = world == "http" ? 8 : 3;
-    for (uint64_t seed = 1; seed <= seeds; ++seed) {
-      RunWell(DrawWorld(world, {.seed = seed, .profile = Profile::kDistant}),
-              &sums);
+    // The loads of `neighbors` and `incidents` need quick commits.
+    if (!KindOfWorld(world).Has(Profile::kDistant)) continue;
+    for (uint64_t seed = 1; seed <= 8; ++seed) {
+      const Scenario scenario =
+          DrawWorld(world, {.seed = seed, .profile = Profile::kDistant});
+      // An HTTP run holds only about three names at this distance.
+      if (IsRace(scenario) || (seed > 3 && !FindWorkload(scenario, "http")))
+        break;
+      RunWell(scenario, &sums);
     }
   }
   for (const char* name : {"names_held", "calls_replied", "http_names",

@@ -5,6 +5,7 @@
 #include "gtest/gtest.h"
 #include "raft/storage/relabel.h"
 #include "registry/enrollment/applicant.h"
+#include "sim/scenario/parts.h"
 #include "sim/scenario/worlds.h"
 #include "sim/simulation.h"
 
