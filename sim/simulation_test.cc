@@ -195,6 +195,19 @@ TEST(SimulationTest, EveryFaultAloneIsSurvived) {
   }
 }
 
+TEST(SimulationTest, EveryWorldVariesItsTimersAndLinks) {
+  for (const std::string& world : Worlds()) {
+    std::set<int64_t> elections, delays;
+    for (uint64_t seed = 1; seed <= 40; ++seed) {
+      const WorldConfig config = DrawWorld(world, {.seed = seed}).config;
+      elections.insert(config.election_us);
+      delays.insert(config.links.delay_us);
+    }
+    EXPECT_GE(elections.size(), 4U) << world;
+    EXPECT_GE(delays.size(), 20U) << world;
+  }
+}
+
 TEST(SimulationTest, SeedsDrawEveryFault) {
   const std::map<std::string_view, const char*> never_drawn = {
       {"Isolate", "Seeds combine Topology and ClientCut instead."},

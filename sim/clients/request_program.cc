@@ -104,7 +104,7 @@ void RequestProgram::Rest() {
 
 void RequestProgram::Crash(bool power, int64_t down_us) {
   if (!up()) return;
-  self_.Die(power ? Death::kPowerLoss : Death::kKillCleanly);
+  self_.Die(power);
   unsent_.clear();
   calls_.clear();
   self_.RestartAfter(down_us);

@@ -394,7 +394,7 @@ void Workload::OnDone(uint32_t client, registry::CallId call,
 
 void Workload::Die(uint32_t client, bool power) {
   Client& dying = at(client);
-  dying.self.Die(power ? Death::kPowerLoss : Death::kKillCleanly);
+  dying.self.Die(power);
   for (const auto& [call, pending] : dying.pending) {
     if (!pending.number.has_value()) continue;
     if (std::holds_alternative<Operation>(pending.body)) {

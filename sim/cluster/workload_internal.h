@@ -21,11 +21,6 @@
 
 namespace raregistry::sim {
 
-// Whether this is a registry that the clients create and drop.
-inline bool IsPassing(std::string_view registry) {
-  return registry.starts_with(kPassing);
-}
-
 struct Observing {
   registry::View view;
   std::string registry;

@@ -51,17 +51,33 @@ bool IsRace(const Scenario& scenario) {
   return names != nullptr && names->Has("race");
 }
 
+void DrawTimers(Draws* draws, WorldConfig* config) {
+  // Mostly what ships.
+  const int64_t elections_ms[] = {300, 300, 300, 150, 200, 400};
+  config->election_us = elections_ms[draws->Below(6)] * 1000;
+  config->heartbeat_us = config->election_us / 6;
+}
+
+void DrawLinks(Draws* draws, WorldConfig* config) {
+  config->links.delay_us = draws->Between(30, 1'500);
+  config->links.jitter_us = draws->Between(10, 300);
+}
+
 Scenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes) {
   // For this long after the heal, only the programs have faults.
   constexpr int64_t kProgramFaultsAloneUs = 3'000'000;
   Scenario scenario{.seed = options.seed};
   scenario.config.nodes = options.nodes.value_or(usual_nodes);
   scenario.config.clients = 1;
+  Draws draws(options.seed, ShapeKey::kTimersAndLinks);
+  DrawTimers(&draws, &scenario.config);
+  DrawLinks(&draws, &scenario.config);
   DrawDistance(options, &scenario.config);
   scenario.plan = DrawFaultPlan({.seed = options.seed,
                                  .profile = options.profile,
                                  .nodes = scenario.config.nodes,
                                  .clients = scenario.config.clients,
+                                 .election_us = scenario.config.election_us,
                                  .heal_at_us = options.LengthUs() / 2,
                                  .linger_us = scenario.ProgressDueUs()});
   scenario.config.length_us = scenario.plan.heal_at_us + kProgramFaultsAloneUs;

@@ -41,8 +41,10 @@ void Expand(const NamesLine& line, Scenario* scenario);
 // Whether hundreds of programs compete, which makes a run expensive.
 bool IsRace(const Scenario& scenario);
 
-// A cluster with one protocol client and all drawn faults, including lasting
-// ones.
+void DrawTimers(Draws* draws, WorldConfig* config);
+void DrawLinks(Draws* draws, WorldConfig* config);
+// A cluster with one protocol client, drawn timers and links, and all drawn
+// faults, including lasting ones.
 Scenario DrawCluster(const SeedOptions& options, uint32_t usual_nodes);
 // Members that forget their history and take snapshots all the time.
 void DrawSmallMembers(Draws* draws, registry::Limits* limits);

@@ -91,18 +91,14 @@ WorldConfig DrawConfig(const SeedOptions& options) {
   config.nodes = options.nodes.value_or(DrawNodes(options.seed));
   config.clients = static_cast<uint32_t>(draws.Between(4, 8));
   if (options.standard) return config;
-  // Mostly what ships.
-  const int64_t elections_ms[] = {300, 300, 300, 150, 200, 400};
-  config.election_us = elections_ms[draws.Below(6)] * 1000;
-  config.heartbeat_us = config.election_us / 6;
+  DrawTimers(&draws, &config);
   const uint64_t segment_kib[] = {2, 4, 16, 64};
   config.segment_bytes = segment_kib[draws.Below(4)] << 10;
   config.disk.job_us = draws.Between(50, 400);
   config.disk.jitter_us = draws.Between(10, 200);
   config.disk.tail = static_cast<uint32_t>(draws.Between(0, 5'000));
   config.disk.tail_us = draws.Between(1'000, 50'000);
-  config.links.delay_us = draws.Between(30, 1'500);
-  config.links.jitter_us = draws.Between(10, 300);
+  DrawLinks(&draws, &config);
   config.bounds = DrawBounds(options.seed);
   // Simulated loads are too light for the real thresholds of the SyncPacer.
   if (Draws pacing(options.seed, ShapeKey::kSyncPacing);

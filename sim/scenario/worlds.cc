@@ -79,7 +79,7 @@ Scenario DrawPrograms(const SeedOptions& options) {
   names.restore_everywhere =
       (names.way_back == RecoveryMethod::kRestore ||
        names.way_back == RecoveryMethod::kRestoreEmpty) &&
-      Draws(options.seed, ShapeKey::kRecovery).Chance(300'000);
+      Draws(options.seed, ShapeKey::kRestoreEverywhere).Chance(300'000);
   scenario.config.length_us =
       std::max(scenario.config.length_us,
                scenario.plan.heal_at_us + RecoveryUs(names.way_back));

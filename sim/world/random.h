@@ -39,14 +39,11 @@ enum class Stream : uint64_t {
   kWallClock = 17,   // (node, number): the error of a wall clock
 };
 
-// Separate sequences within Stream::kShape. Choices that share a number always
-// come out together. A changed number changes the runs of its seeds.
+// Separate sequences within Stream::kShape. Each needs a number of its own, or
+// its choices follow another's. A changed number changes the runs of its seeds.
 enum class ShapeKey : uint8_t {
   kNodes = 1,
-  kHttpClients = 1,
   kOperationRate = 2,
-  kRecovery = 2,
-  kBeyondMinority = 3,
   kBursts = 3,
   kBounds = 4,
   kFirstVoters = 5,
@@ -55,13 +52,11 @@ enum class ShapeKey : uint8_t {
   kHandOvers = 8,
   kUnfounded = 10,
   kWatches = 11,
-  kLeases = 11,
   kCorners = 12,
   kSecretsOfClients = 20,
   kSecretsOfNodes = 21,
   kAccountChanges = 22,
   kDegraded = 30,
-  kBusyOrEmbedded = 30,
   kRejoin = 31,
   kMixed = 40,
   kRequiredWorkload = 41,
@@ -87,6 +82,13 @@ enum class ShapeKey : uint8_t {
   kSnapshotBounds = 77,
   kPages = 78,
   kBatchBytes = 79,
+  kHttpClients = 80,
+  kRecovery = 81,
+  kBeyondMinority = 82,
+  kLeases = 83,
+  kBusyOrEmbedded = 84,
+  kRestoreEverywhere = 85,
+  kTimersAndLinks = 86,
 };
 
 // The draws of one purpose. Cheap to make: make one where it is needed, keyed

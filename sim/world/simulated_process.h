@@ -20,12 +20,6 @@
 
 namespace raregistry::sim {
 
-enum class Death : uint8_t {
-  kPowerLoss,
-  kKill,         // Connections with unread input are reset, as Linux does.
-  kKillCleanly,  // All connections are closed normally, as after an exit.
-};
-
 // A clock with a random offset, and a rate within the declared error.
 inline NodeClock DrawProcessClock(uint64_t seed, Process process) {
   Draws draws(seed, Stream::kClock, process);
@@ -104,17 +98,17 @@ class SimulatedProcess {
   void Pause(int64_t length_us) {
     if (up()) turns_.Pause(scheduler_->now() + length_us);
   }
-  // Returns whether a connection was reset because of unread input.
-  bool Die(Death death) {
+  // `power` says that the machine dies too. Otherwise, connections with unread
+  // input are reset, as on Linux. Returns whether there was such a connection.
+  bool Die(bool power) {
     bool reset = false;
     for (const NetworkInput& input : inbox_) {
-      if (death == Death::kKill && input.kind == NetworkInput::Kind::kBytes) {
+      if (!power && input.kind == NetworkInput::Kind::kBytes) {
         network_->transport(id_)->Close(input.connection);
         reset = true;
       }
     }
-    death == Death::kPowerLoss ? network_->PowerOff(id_)
-                               : network_->KillProcess(id_);
+    power ? network_->PowerOff(id_) : network_->KillProcess(id_);
     link_.reset();
     inbox_.clear();
     turns_.Die();

@@ -42,6 +42,11 @@ class RulesTest(unittest.TestCase):
         by_variable |= {"stops_alone", "warns_of_successor"}
         self.assertEqual(LISTED - counted, of_sweep | by_variable)
 
+    def test_every_random_choice_has_its_own_key(self):
+        keys = re.search(r"enum class ShapeKey[^}]*", SOURCES)[0]
+        numbers = re.findall(r"= (\d+),", keys)
+        self.assertEqual(len(set(numbers)), keys.count(","))
+
     def test_every_field_is_compared_or_exempted(self):
         tables = FIELDS.read_text().split("\n## ")[1:]
         for header, table in zip([RAFT, NODE], tables, strict=True):

@@ -127,7 +127,7 @@ void HostingProgram::RunTurn() {
     if (!run_.deadlines.empty()) Late("exits with a call that has no result");
     ++counts_.exits;
     self_.Disconnect();  // After an orderly exit, its connections are closed.
-    Die(Death::kKillCleanly, /*down_us=*/1'000);
+    Die(/*power=*/false, /*down_us=*/1'000);
     return ReportFate(ProgramFate::kEnded, 0);
   }
   CheckDeadlines(now);
@@ -296,12 +296,12 @@ void HostingProgram::Late(const std::string& text) {
 void HostingProgram::Crash(bool power, int64_t down_us) {
   if (!up()) return;
   ++counts_.kills;
-  Die(power ? Death::kPowerLoss : Death::kKill, down_us);
+  Die(power, down_us);
   ReportFate(power ? ProgramFate::kLostPower : ProgramFate::kKilled, down_us);
 }
 
-void HostingProgram::Die(Death death, int64_t down_us) {
-  self_.Die(death);
+void HostingProgram::Die(bool power, int64_t down_us) {
+  self_.Die(power);
   context_->hosts.OnExited(Name());
   const auto relayed = std::move(run_.relayed);
   run_ = Run();

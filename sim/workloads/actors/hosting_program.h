@@ -135,7 +135,7 @@ class HostingProgram : public EmbeddingProgram {
   void CheckFounding(const registry::RunBatch& batch) const;
   void OnHostChanged(const registry::ActorHostChanged& changed);
   void OnResult(uint64_t call, registry::Error error, const std::string& text);
-  void Die(Death death, int64_t down_us);
+  void Die(bool power, int64_t down_us);
   void Late(const std::string& text);
 
   // hosting_program_actions.cc: the program's random choices.

@@ -60,7 +60,7 @@ class MessageScript::Program : public SimulatedClient {
     if (!self_.up()) return;
     const int64_t down_us = script_->restart_ms * int64_t{1'000};
     if (EmbedsNode()) world_->cluster->Crash(number_, /*power=*/false, down_us);
-    self_.Die(Death::kKillCleanly);
+    self_.Die(/*power=*/false);
     waiting_.clear();
     running_.clear();
     world_->scheduler->After(down_us, {SimEvent::Kind::kRestart, process_});

@@ -70,7 +70,7 @@ void SimulatedFront::Boot() {
 
 void SimulatedFront::Crash(bool power, int64_t down_us) {
   if (!self_.up()) return;
-  self_.Die(power ? Death::kPowerLoss : Death::kKillCleanly);
+  self_.Die(power);
   for (const auto& [connection, served] : served_) {
     http_->network.Break(connection);
   }

@@ -130,7 +130,7 @@ void LetterHost::Rest() {
 
 void LetterHost::Crash(bool power, int64_t down_us) {
   if (!self_.up()) return;
-  self_.Die(power ? Death::kPowerLoss : Death::kKill);
+  self_.Die(power);
   batches_.clear();
   objects_.clear();
   crashed_ = false;

@@ -142,7 +142,7 @@ void BusyProgram::Kill() {
   if (!life_.has_value()) return;
   const Life& life = *life_;
   context_->Narrate(process_, "is killed");
-  const bool unread = self_.Die(Death::kKill);
+  const bool unread = self_.Die(/*power=*/false);
   ++counts_.killed;
   if (life.answers_left == 0 && life.leadership.has_value() &&
       !life.disturbed && life.dials.empty() && life.keep_alives.empty() &&

@@ -171,7 +171,7 @@ void NameClient::RunTurn() {
   if (self_->program().ended()) {
     ++seen_.ended;
     self_.Disconnect();  // After an orderly exit, its connections are closed.
-    Die(Death::kKillCleanly, /*down_us=*/1'000);
+    Die(/*power=*/false, /*down_us=*/1'000);
     return ReportFate(ProgramFate::kEnded, 0);
   }
   if (ends_by_.has_value() && now >= *ends_by_) {
@@ -522,12 +522,12 @@ void NameClient::Count(Counters* counters) const {
 
 void NameClient::Crash(bool power, int64_t down_us) {
   if (!up()) return;
-  Die(power ? Death::kPowerLoss : Death::kKill, down_us);
+  Die(power, down_us);
   ReportFate(power ? ProgramFate::kLostPower : ProgramFate::kKilled, down_us);
 }
 
-void NameClient::Die(Death death, int64_t down_us) {
-  self_.Die(death);
+void NameClient::Die(bool power, int64_t down_us) {
+  self_.Die(power);
   serving_.reset();
   watching_.reset();
   ends_by_.reset();

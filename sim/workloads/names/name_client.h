@@ -174,7 +174,7 @@ class NameClient : public EmbeddingProgram {
   void CallServer(Draws* draws, const std::string& key);
   // The program exits normally, after delivering its promised messages.
   void End(Draws* draws);
-  void Die(Death death, int64_t down_us);
+  void Die(bool power, int64_t down_us);
   void Hold(Draws* draws, const std::string& registry, bool unique,
             const std::string& key, bool lock);
   void Update(Holding* holding);

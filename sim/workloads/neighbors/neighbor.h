@@ -49,7 +49,7 @@ class Neighbor : public SimulatedClient {
   Process process() const { return process_; }
   void Kill(int64_t down_us) {
     if (!self_.up()) return;
-    self_.Die(Death::kKillCleanly);
+    self_.Die(/*power=*/false);
     down_until_ = context_->scheduler->now() + down_us;
     OnDeath();
     // After Rest, no tick would restart it.

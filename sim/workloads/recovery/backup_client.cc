@@ -80,7 +80,7 @@ void BackupClient::RunTurn() {
   } else if (const auto response = std::exchange(attempt.response, {})) {
     if (!OnResponse(*response)) {
       self_.Disconnect();
-      return End(Death::kKillCleanly);
+      return End(/*power=*/false);
     }
   }
   self_.EndTurn();
@@ -140,14 +140,14 @@ void BackupClient::Fail(const std::string& why) {
   context_->Narrate(process_, "gives up its backup: " + why);
 }
 
-void BackupClient::End(Death death) {
+void BackupClient::End(bool power) {
   attempt_.reset();
-  self_.Die(death);
+  self_.Die(power);
 }
 
 // The next step starts a new process.
 void BackupClient::Crash(bool power, int64_t /*down_us*/) {
-  if (self_.up()) End(power ? Death::kPowerLoss : Death::kKillCleanly);
+  if (self_.up()) End(power);
 }
 
 void BackupClient::Pause(int64_t length_us) { self_.Pause(length_us); }

@@ -63,7 +63,7 @@ class BackupClient : public FaultyClient {
   // Returns false if the attempt is over.
   bool OnResponse(const registry::CallResult& response);
   void Fail(const std::string& why);
-  void End(Death death);
+  void End(bool power);
 
   ClientContext* const context_;
   const Process process_;
