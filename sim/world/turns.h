@@ -117,8 +117,10 @@ class Turns {
   // The latest pause of this life. Both times are 0 if there was none.
   Instant paused_from() const { return paused_from_; }
   Instant paused_until() const { return paused_until_; }
-  // How long the current pause has lasted, in microseconds.
-  int64_t paused_for() const { return scheduler_->now() - paused_from_; }
+  // How long the latest pause has lasted so far, in microseconds.
+  int64_t paused_for() const {
+    return std::min(scheduler_->now(), paused_until_) - paused_from_;
+  }
   // Turns that a pause put off.
   uint64_t late() const { return late_; }
   bool paused() const { return scheduler_->now() < paused_until_; }

@@ -64,6 +64,7 @@ class ConditionTest(SimulateCase):
         run = BASE + "at 2s Freeze victim=n2 length=3s; at 4s Kill victim=n2; "
         self.scenario(run + "expect never paused>=2s", code=16)
         self.scenario(run + "expect never paused>2s")
+        self.scenario(run.replace("=3s", "=2s") + "expect never paused>=2s", code=16)
         self.scenario(run + "expect never paused>=1s from=2.1s until=2.2s", code=16)
         self.scenario(run + "expect never paused>=1s from=4.1s")
 

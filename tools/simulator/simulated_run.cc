@@ -76,8 +76,9 @@ SimulatedRun::SimulatedRun(sim::Scenario scenario)
   observers.nodes.on_end = [&](uint32_t node) {
     turns.erase(node);
     const auto life = lives.extract(node);
-    if (life.empty() || !life.mapped().first->paused()) return;
+    if (life.empty()) return;
     auto& [process, freeze] = life.mapped();
+    if (freeze.last_turn.micros() >= process->paused_until().value()) return;
     freeze.begin = raft::Time(process->paused_from().value());
     freeze.length = raft::Duration(process->paused_for());
     fatal_freezes_.push_back(freeze);
