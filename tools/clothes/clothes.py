@@ -187,7 +187,11 @@ def compare(clothes, seeds, flags):
     plain, differ = None, 0
     for one in clothes:
         found = digests(one, seeds, flags)
-        plain = plain or found
+        plain = found if plain is None else plain
+        if not found:
+            print(f"{one.name}: no run has ended", flush=True)
+            differ += 1
+            continue
         different = [
             seed
             for seed in sorted({*plain, *found}, key=int)
@@ -208,7 +212,8 @@ def main():
     parser = argparse.ArgumentParser(
         allow_abbrev=False,
         description="Checks that the simulator is deterministic: runs the same seeds "
-        "with different builds, memory layouts and job counts, and compares the runs.",
+        "with different builds, memory layouts and job counts, and compares the runs. "
+        "With --against, it checks that a refactoring has changed no run.",
         epilog="All other flags, such as --profile=net, are passed to simulate.",
     )
     parser.add_argument("--seeds", default="1..100", help="the seeds to run, as A..B")
@@ -228,12 +233,17 @@ def main():
     args, flags = parser.parse_known_args()
 
     binaries = [("this build", os.path.abspath(args.simulate))]
-    if args.against:
-        other = os.path.join(os.environ.get("BUILD_WORKING_DIRECTORY", ""), args.against)
+    if args.against is not None:
+        here = os.environ.get("BUILD_WORKING_DIRECTORY", os.getcwd())
+        other = os.path.join(here, args.against)
         pair = [Clothes(*binaries[0], args.jobs), Clothes(other, other, args.jobs)]
         differ = 0
         with tempfile.TemporaryDirectory() as directory:
-            for suite in suites.all_suites(other, pathlib.Path(directory)):
+            try:
+                found = list(suites.all_suites(other, pathlib.Path(directory)))
+            except (OSError, ValueError) as error:
+                parser.error(f"--against needs a build of simulate: {error}")
+            for suite in found:
                 print(*suite, flush=True)
                 differ += compare(pair, args.seeds, suite + flags)
     else:

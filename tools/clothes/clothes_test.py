@@ -9,7 +9,9 @@ import subprocess
 import sys
 import tempfile
 import unittest
+from unittest import mock
 
+import clothes
 import suites
 
 CLOTHES, SIMULATE, PLANTED, HASH_SALT = sys.argv[1:5]
@@ -53,6 +55,15 @@ class ClothesTest(unittest.TestCase):
         self.assertIn(["--world=proxies"], found)
         self.assertIn(["--world=mixed", "--profile=degraded"], found)
         self.assertLessEqual({"http", "letters", "limits", "slow_site"}, workloads)
+
+    def test_a_build_whose_runs_all_crash_differs(self):
+        pair = [clothes.Clothes(name, SIMULATE, 1) for name in ("new", "old")]
+        for old in {}, {"1": "digest"}:
+            with (
+                mock.patch.object(clothes, "digests", side_effect=[{}, old]),
+                mock.patch.object(clothes, "show"),
+            ):
+                self.assertGreater(clothes.compare(pair, "1..1", []), 0)
 
     def test_addresses_salt_the_hash(self):
         """What absl::Hash gives depends on where the program lies."""
