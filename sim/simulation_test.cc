@@ -179,20 +179,55 @@ TEST(SimulationTest, ALeaderThatStopsHandsOver) {
   }
 }
 
+void ExpectSurvivedAlone(const Fault& fault) {
+  const FaultPlan plan{.faults = {{900'000, fault}}, .heal_at_us = kHealUs};
+  const SimulationResult result =
+      RunInShape(1 + fault.index(), plan, HasTrait<kNeedsLeaseOnly>(fault));
+  EXPECT_EQ(Text(result), "") << ToText(plan);
+  EXPECT_EQ(CountOf(result.counts, "faults"), 1u) << ToText(plan);
+}
+
 TEST(SimulationTest, EveryFaultAloneIsSurvived) {
   for (const Fault& kind : AllFaultKinds()) {
     const std::string line = std::string("at 900ms ") + FactsOf(kind).example;
     const absl::StatusOr<ScenarioFile> file =
         ParseScenario(line + "; workload writer");
     ASSERT_TRUE(file.ok()) << line << ": " << file.status();
-    const Fault& example = file->scenario.plan.at(0);
-    EXPECT_EQ(NameOf(example), NameOf(kind));
-    const FaultPlan plan{.faults = {{900'000, example}}, .heal_at_us = kHealUs};
-    const SimulationResult result =
-        RunInShape(1 + kind.index(), plan, HasTrait<kNeedsLeaseOnly>(kind));
-    EXPECT_EQ(Text(result), "") << line;
-    EXPECT_EQ(CountOf(result.counts, "faults"), 1u) << line;
+    EXPECT_EQ(NameOf(file->scenario.plan.at(0)), NameOf(kind));
+    ExpectSurvivedAlone(file->scenario.plan.at(0));
   }
+}
+
+// The faults' own examples are mild.
+TEST(SimulationTest, HarshFaultsAloneAreSurvived) {
+  const Victim leader{Victim::kLeader};
+  LinkProfile storm{.split = 500'000, .corrupt = 5'000};
+  storm.drop = storm.duplicate = storm.reorder = 100'000;
+  Draws draws(1, Stream::kFaults);
+  const std::vector<Fault> faults = {
+      Crash{
+          .victim = leader, .power = true, .down_us = 1, .crashes_in_boot = 3},
+      CrashAtEffect{leader, 7, true, 100'000},
+      SyncError{leader, 1},
+      Partition{.with = leader,
+                .way = Partition::Way::kIn,
+                .block = SimNetwork::Block::kLose,
+                .length_us = 900'000},
+      ResetLink{0, 1, SimNetwork::Reset::kFirstOnly, true},
+      Weather{storm, 900'000},
+      Topology{leader, CutsOf(Shape::kChain, 3, &draws),
+               SimNetwork::Block::kLose, 900'000},
+      NodeWeather{leader, storm, 900'000},
+      CrashLoop{leader, true, 50'000, 100'000, 900'000},
+      WildClock{leader, -1'000'000, 900'000},
+      ClockJump{leader, 120'000'000},
+      ClientClock{0, 60'000'000, 9'000'000, 900'000},
+      ClientsAway{3'000'000},
+      DiskFull{leader, 0, 500'000},
+      DamageDisk{leader, DamageKind::kLostWrite, 1},
+      ChangeRelease{.victim = leader, .old = true, .down_us = 100'000},
+  };
+  for (const Fault& fault : faults) ExpectSurvivedAlone(fault);
 }
 
 TEST(SimulationTest, EveryWorldVariesItsTimersAndLinks) {

@@ -1,6 +1,7 @@
 // A SimulatedClient is a simulated process that uses the cluster and chooses
 // its own random steps. ClientContext holds the parts of the simulated world
-// that every client needs.
+// that every client needs. A client owns a SimulatedProcess, calls TakeStep
+// before each random step, and passes its steps to Trail::OnStep.
 #ifndef RAREGISTRY_SIM_CLIENTS_SIMULATED_CLIENT_H_
 #define RAREGISTRY_SIM_CLIENTS_SIMULATED_CLIENT_H_
 

@@ -19,7 +19,7 @@
 namespace raregistry::sim {
 
 // What `Inject` returns for a fault with a length, unless it has kEndsByItself.
-struct Lasting {
+struct [[nodiscard]] Lasting {
   // `step` is for a fault that acts repeatedly. It gets the number of its
   // earlier calls, and returns the time until the next call.
   explicit Lasting(std::function<void()> end,

@@ -21,7 +21,8 @@ enum class Family : uint8_t {
   kDisk,
   kOperator,
   kClock,
-  kClient
+  kClient,
+  kCount
 };
 
 // The profiles for which AnyScenario generates a fault, beside `all`. A fault

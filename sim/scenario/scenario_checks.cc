@@ -161,8 +161,7 @@ std::string WhyInvalid(const Scenario& scenario,
 std::string WhyNotAsWritten(const Scenario& scenario, const Fault& fault,
                             std::optional<int64_t> at_us) {
   const WorldConfig& config = scenario.config;
-  if (at_us >= scenario.plan.heal_at_us &&
-      !std::holds_alternative<LoseCluster>(fault)) {
+  if (at_us >= scenario.plan.heal_at_us && !HasTrait<kMayFollowHeal>(fault)) {
     return "the fault would never strike, because all faults end at `heal " +
            TimeText(scenario.plan.heal_at_us) + "`; move or remove that line";
   }

@@ -227,7 +227,7 @@ class ScenarioBuilder {
     if (!scenario_.workloads.empty() || reading_.names) plan_.heal_at_us = 1;
     if (lingers_with_unit_) plan_.heal_at_us = kClusterReadyUs;
     for (size_t i = 0; i < plan_.faults.size(); ++i) {
-      if (std::holds_alternative<LoseCluster>(plan_.faults[i].fault)) continue;
+      if (HasTrait<kMayFollowHeal>(plan_.faults[i].fault)) continue;
       const int64_t end_us = FaultEndUs(plan_.faults[i], config.nodes);
       if (end_us > kImpliedMaxUs) {
         return {"the fault ends after more than an hour; add a `heal` line",

@@ -252,15 +252,14 @@ std::string WhyInvalidWorkloads(const Scenario& scenario) {
   for (const TimedFault& timed : scenario.plan.faults) {
     if (HasTrait<kNeedsRejoin>(timed.fault) &&
         FindWorkload(scenario, "rejoin") == nullptr) {
-      return "WipeDisk and CloneNode need `workload rejoin`";
+      return std::string(NameOf(timed.fault)) + " needs `workload rejoin`";
     }
     std::string why = WhyInvalidDisaster(scenario, timed);
     if (!why.empty()) return why;
   }
   for (const Fault& fault : scenario.plan.lingering) {
-    if (HasTrait<kNeedsRejoin>(fault) ||
-        std::holds_alternative<LoseCluster>(fault)) {
-      return "WipeDisk, CloneNode and LoseCluster need an `at` line";
+    if (HasTrait<kNeedsRejoin>(fault) || HasTrait<kMayFollowHeal>(fault)) {
+      return std::string(NameOf(fault)) + " needs an `at` line";
     }
   }
   const Process spare = SpareProcess(scenario);

@@ -400,7 +400,11 @@ std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
   if (kind.Has(options.profile)) return "";
   const std::string profile =
       "--profile=" + std::string(ToString(options.profile));
-  if (options.profile == Profile::kDistant) return flag + " has no " + profile;
+  const auto has = [&](const WorldKind& one) {
+    return one.Has(options.profile);
+  };
+  if (std::ranges::count_if(WorldKinds(), has) > 2)
+    return flag + " has no " + profile;
   return profile + " needs --world=cluster" +
          (KindOfWorld(kMixedWorld).Has(options.profile) ? " or --world=mixed"
                                                         : "");

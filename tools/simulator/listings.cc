@@ -27,6 +27,8 @@ constexpr std::pair<sim::Family, const char*> kFamilyHeadings[] = {
     {sim::Family::kOperator, "Operators"},
     {sim::Family::kClock, "Clocks"},
     {sim::Family::kClient, "The clients that send `op` lines"}};
+static_assert(std::size(kFamilyHeadings) ==
+              static_cast<size_t>(sim::Family::kCount));
 
 // Prints `text` after `line`, in the columns from `indent` to 100.
 void PrintWrapped(std::string line, size_t indent, const std::string& text) {
