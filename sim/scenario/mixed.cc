@@ -205,8 +205,11 @@ void MakeDegraded(Scenario* scenario) {
                    {.nodes = config.nodes, .clients = AllClients(*scenario)});
   config = {.nodes = config.nodes,
             .clients = config.clients,
+            .heartbeat_us = config.heartbeat_us,
+            .election_us = config.election_us,
             .segment_bytes = degraded.config.segment_bytes,
             .disk = degraded.config.disk,
+            .links = config.links,
             .degraded_sync_us = degraded.config.degraded_sync_us,
             .bounds = config.bounds,
             .accounts = config.accounts,
