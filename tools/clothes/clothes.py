@@ -189,7 +189,7 @@ def compare(clothes, seeds, flags):
         found = digests(one, seeds, flags)
         plain = found if plain is None else plain
         if not found:
-            print(f"{one.name}: no run has ended", flush=True)
+            print(f"{one.name}: no run finished", flush=True)
             differ += 1
             continue
         different = [
