@@ -196,9 +196,9 @@ TEST(Codec, NobodyHasNoIncarnation) {
   wire::ClientRequest request;
   request.set_id(1);
   request.mutable_transfer()->mutable_to()->set_incarnation(7);
-  const auto decoded = DecodeClientRequest(request.SerializeAsString());
-  ASSERT_TRUE(decoded.has_value());
-  EXPECT_TRUE(std::get<TransferRequest>(decoded->body).to == raft::kNobody);
+  ClientRequest decoded;
+  ASSERT_TRUE(DecodeClientRequest(request.SerializeAsString(), &decoded));
+  EXPECT_TRUE(std::get<TransferRequest>(decoded.body).to == raft::kNobody);
 }
 
 // ------------------------------------------- what a message cannot leave out
