@@ -169,7 +169,8 @@ class SummaryTest(SimulateCase):
         last = 'op 5.1s Register registry="unique" key="b"'
         output = self.scenario(f"{BASE}config clients=2; {REGISTER}{polls}{last}")
         self.assertIn("Register.already_registered", output)
-        self.assertNotIn("without a write", output)
+        # The polls themselves are 0.2 s apart.
+        self.assertNotRegex(output, r"without a write: (?!0\.[01]|0\.20)")
 
     def test_programs_and_http_clients_show_an_outage(self):
         outage = "; at 2s Kill victim=n1,n2 length=3s"
