@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <limits>
 #include <map>
 #include <optional>
@@ -46,7 +47,9 @@ static_assert(EnumeratorBits<RegistryKind>(std::make_index_sequence<4>()) == 6);
 // noticed by counting how many initializers its struct accepts.
 struct AnyMember {
   template <typename T>
-  operator T() const;
+  operator T() const {
+    std::abort();
+  }
 };
 template <typename T, typename... Members>
 constexpr size_t CountMembers() {

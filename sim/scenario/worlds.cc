@@ -403,8 +403,9 @@ std::string WhyNotDrawn(std::string_view world, const SeedOptions& options) {
   const auto has = [&](const WorldKind& one) {
     return one.Has(options.profile);
   };
-  if (std::ranges::count_if(WorldKinds(), has) > 2)
+  if (std::ranges::count_if(WorldKinds(), has) > 2) {
     return flag + " has no " + profile;
+  }
   return profile + " needs --world=cluster" +
          (KindOfWorld(kMixedWorld).Has(options.profile) ? " or --world=mixed"
                                                         : "");

@@ -250,8 +250,9 @@ bool Condition::Matches(const Span& call) const {
   return std::ranges::all_of(parts_, [&](const Part& part) {
     if (part.word == "answer") return ToString(call.error) == part.value;
     if (Has("gone")) return true;
-    if (part.word == "key")
+    if (part.word == "key") {
       return std::ranges::count(call.keys, part.value) > 0;
+    }
     return part.word != "session" ||
            (call.session.has_value() && part.Admits(call.session->value()));
   });

@@ -39,8 +39,9 @@ FailedExpectation::Calls CallsOfKey(const SimulatedRun& run,
   const std::string key = KeyOf(all[*position].body);
   FailedExpectation::Calls calls;
   for (size_t i = 0; !key.empty() && i < *position; ++i) {
-    if (KeyOf(all[i].body) == key)
+    if (KeyOf(all[i].body) == key) {
       calls.emplace_back(all[i].body, ResultOf(run, i));
+    }
   }
   return calls;
 }

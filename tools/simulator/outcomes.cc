@@ -115,8 +115,9 @@ class ConditionWatch {
     for (const FatalFreeze& freeze : *fatal_freezes_) {
       if (freeze.member != member || freeze.last_turn != turn.at) continue;
       last.paused = {freeze.length};
-      if (holds(last))
+      if (holds(last)) {
         AddPause(member, freeze.begin, freeze.begin + freeze.length);
+      }
     }
   }
 

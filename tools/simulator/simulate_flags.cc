@@ -284,7 +284,7 @@ void WarnOfIgnoredFlags(const SimulateOptions& options) {
 std::string WhyInvalidFlags(
     const absl::StatusOr<std::vector<std::string>>& words,
     const SimulateOptions& options) {
-  if (!words.ok()) return std::string(words.status().message());
+  if (!words.ok()) return std::string{words.status().message()};
   if (!words->empty() && !options.merge) {
     return "unexpected argument \"" + words->front() +
            "\"; a scenario is given as --scenario=FILE";

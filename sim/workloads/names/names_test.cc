@@ -274,8 +274,9 @@ TEST(NameWorldTest, EveryWorldWorksAtADistance) {
       const Scenario scenario =
           DrawWorld(world, {.seed = seed, .profile = Profile::kDistant});
       // An HTTP run holds only about three names at this distance.
-      if (IsRace(scenario) || (seed > 3 && !FindWorkload(scenario, "http")))
+      if (IsRace(scenario) || (seed > 3 && !FindWorkload(scenario, "http"))) {
         break;
+      }
       RunWell(scenario, &sums);
     }
   }
