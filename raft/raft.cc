@@ -131,7 +131,8 @@ void Raft::On(const PeerOpened& opened) {
   const bool others_answered = AllAnswered();
   peer->gone = false;
   const bool stood = role_ != Role::kLeader && campaigns_ > 0;
-  if (stood && others_answered) TryAgainSoon();
+  if (stood && others_answered) return TryAgainSoon();
+  RepeatVoteRequest(opened.peer);
 }
 
 void Raft::On(const PeerClosed& closed) {

@@ -299,6 +299,7 @@ class Raft {
   void StartPreVote();
   void StartElection(bool transfer = false);
   void RequestVotes(const VoteRequest& request);
+  void RepeatVoteRequest(NodeId to);
   void CountVotes();
   bool StoresVote() const;
   void OnVoteStored();

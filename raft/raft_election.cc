@@ -113,6 +113,22 @@ void Raft::RequestVotes(const VoteRequest& request) {
   CountVotes();
 }
 
+// After a slow sync, a candidate waits long for its votes, and refuses other
+// candidates meanwhile. A lost request must not waste that time:
+//   n2 is down; n1 needs a second to store its vote, while n3 restarts
+//   n3 is back, but n1 would allow two more seconds for n3's sync
+void Raft::RepeatVoteRequest(NodeId to) {
+  if (!behavior().repeats_vote_requests() || role_ != Role::kCandidate) return;
+  // The first request has not left yet.
+  if (!HardStateDurable()) return;
+  const Peer* peer = FindPeer(to);
+  if (peer == nullptr || peer->ballot != Ballot::kSilent) return;
+  QueueSend(to, VoteRequest{.term = term_,
+                            .last_index = log_.last_index(),
+                            .last_term = log_.last_term(),
+                            .transfer = campaign_ == Campaign::kOrdered});
+}
+
 VoteResult Raft::CountVotesOf(Half half) const {
   std::array<Ballot, kVotersMax> ballots;
   size_t count = 0;
@@ -403,6 +419,7 @@ void Raft::HandlePreVoteRequest(NodeId from, const VoteRequest& request) {
   QueueSend(from, VoteReply{.term = granted ? request.term : term_,
                             .pre_vote = true,
                             .granted = granted});
+  if (!granted) RepeatVoteRequest(from);
 }
 
 void Raft::Handle(NodeId from, const VoteReply& reply) {

@@ -407,6 +407,20 @@ TEST(Election, AsksAgainWhenAMajorityIsBack) {
   EXPECT_LT(Wait(driver), Millis(15));
 }
 
+TEST(Election, ACandidateRepeatsItsRequestToAVoterThatMissedIt) {
+  Driver driver(5);
+  driver.TimeOut();
+  driver.Get(2, VoteReply{Term(1), true, true});
+  driver.Get(3, VoteReply{Term(1), true, true});
+  ASSERT_EQ(driver.raft().role(), Role::kCandidate);
+  const VoteRequest vote{Term(1), false, Index(0), Term(0)};
+  const VoteRequest pre_vote{Term(1), true, Index(0), Term(0)};
+  EXPECT_EQ(TheReply<VoteRequest>(driver.Do(PeerOpened{N(4)}), 4), vote);
+  EXPECT_EQ(TheReply<VoteRequest>(driver.Get(4, pre_vote), 4), vote);
+  driver.Get(4, VoteReply{Term(1), false, false});
+  EXPECT_THAT(driver.Do(PeerOpened{N(4)}), IsEmpty());
+}
+
 // Under a leader, a member that comes back does not start an election.
 TEST(Election, ABackPeerIsNoReasonToStandUnderALeader) {
   Driver driver(3);

@@ -135,6 +135,11 @@ class Behavior {
   // A leader's next offer continues behind the actors of its previous offer.
   bool advances_offers() const { return release_ >= Release::k1_7; }
 
+  // ---- Release 1.8
+
+  // A candidate repeats its vote request to a voter that has missed it.
+  bool repeats_vote_requests() const { return release_ >= Release::k1_8; }
+
  private:
   Release release_ = kCurrentRelease;
 };
