@@ -110,6 +110,20 @@ WorldConfig DrawConfig(const SeedOptions& options) {
   return config;
 }
 
+// See Scenario::ProgressUs. The round trips are the pre-vote, the vote, the
+// first entry, the client's redirection, its request, and the commit.
+int64_t DelaysCallsForUs(const Fault& fault, const WorldConfig& config) {
+  constexpr int64_t kRoundTripsToServe = 6;
+  if (const auto* weather = std::get_if<NodeWeather>(&fault)) {
+    return weather->profile.drop > 0 ? weather->length_us : 0;
+  }
+  const auto* flap = std::get_if<Flap>(&fault);
+  const bool too_brief =
+      flap != nullptr &&
+      flap->whole_us < kRoundTripsToServe * config.distance.round_trip_us;
+  return too_brief ? flap->length_us : 0;
+}
+
 }  // namespace
 
 int64_t Scenario::LeaderDueUs() const {
@@ -125,9 +139,9 @@ int64_t Scenario::ProgressDueUs() const { return LeaderDueUs() + kProgressUs; }
 int64_t Scenario::ProgressUs() const {
   int64_t progress_us = kProgressUs;
   for (const Fault& fault : plan.lingering) {
-    const auto* weather = std::get_if<NodeWeather>(&fault);
-    if (weather == nullptr || weather->profile.drop == 0) continue;
-    const int64_t ends_us = plan.heal_at_us + weather->length_us;
+    const int64_t length_us = DelaysCallsForUs(fault, config);
+    if (length_us == 0) continue;
+    const int64_t ends_us = plan.heal_at_us + length_us;
     progress_us = std::max(progress_us, ends_us - LeaderDueUs() + kProgressUs);
   }
   return progress_us;

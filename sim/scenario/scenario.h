@@ -161,6 +161,8 @@ struct Scenario {
   // Where frames get lost, a call has the time after that as well: a request or
   // its answer may be lost each time that it is sent again, once in a second
   // (seed 918088 of --profile=all: twice, at a leader that lost two of five).
+  // So it has where a distant node's links flap: that node may win one election
+  // after another, and be cut off each time before it can serve.
   int64_t ProgressUs() const;
   // The run ends here if everything is answered and equal, else later.
   int64_t EndUs() const;
