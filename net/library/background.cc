@@ -152,7 +152,9 @@ void Background::Start(const registry::HoldName& hold,
 }
 
 ServerOwner Background::OwnerOf(HeldId held) {
-  return {.answered =
+  return {.held = held,
+          .replies = {queue_, &queue_->reply_flow()},
+          .answered =
               [held, queue = queue_](const registry::CallTicket& ticket,
                                      registry::CallOutcome outcome,
                                      std::string text) {
@@ -194,11 +196,18 @@ void Background::EndServer(HeldId held, registry::StopCause cause) {
   // Prune only occasionally, because thousands of servers may end at once.
   if (ended_servers_.size() > 2 * ended_servers_kept_) {
     std::erase_if(ended_servers_,
-                  [](const auto& one) { return one->IsOver(); });
+                  [](const auto& one) { return one.second->IsOver(); });
     ended_servers_kept_ = ended_servers_.size();
   }
-  ended_servers_.push_back(std::move(found->second));
-  servers_.erase(found);
+  ended_servers_.insert(servers_.extract(found));
+}
+
+HostedServer* Background::FindServer(HeldId held) const {
+  for (const auto* servers : {&servers_, &ended_servers_}) {
+    const auto found = servers->find(held);
+    if (found != servers->end()) return found->second.get();
+  }
+  return nullptr;
 }
 
 // A server that has ended but not stopped still needs to know its lease.
@@ -208,7 +217,7 @@ void Background::TellServers(registry::SessionId session,
   for (const auto& [held, server] : servers_) {
     server->SeeSession(session, valid_until);
   }
-  for (const auto& server : ended_servers_) {
+  for (const auto& [held, server] : ended_servers_) {
     server->SeeSession(session, valid_until);
   }
 }
@@ -382,7 +391,7 @@ void Background::On(registry::RunMessage message) {
         .text = caller.admitted ? "" : kRelayedCallRefused});
   }
   with_mail_.push_back(message.held);
-  if (with_mail_.size() == kBatchMax) HandOver();
+  if (with_mail_.size() >= kBatchMax) HandOver();
 }
 
 // A thread that is woken for each message has run it before the next one is
@@ -404,6 +413,29 @@ void Background::HandOver() {
 
 void Background::On(const registry::TakeBack& back) {
   link_.Do(registry::TakenBack{back.held, servers_.at(back.held)->TakeBack()});
+}
+
+void Background::On(const registry::CallerCongested& change) {
+  for (const HeldId held : queue_->reply_flow().OnCongestion(change)) {
+    with_mail_.push_back(held);
+  }
+}
+
+void Background::On(const registry::InspectServers& inspect) {
+  registry::ServersSeen seen;
+  for (const HeldId held : inspect.servers) {
+    HostedServer* const server = FindServer(held);
+    if (server == nullptr) continue;
+    if (auto hang = server->Inspect()) {
+      seen.hung.push_back({held, hang->since, std::move(hang->refused)});
+    }
+  }
+  link_.Do(std::move(seen));
+}
+
+void Background::On(const registry::ServerHangs& hangs) {
+  if (const auto* server = FindServer(hangs.held))
+    server->ReportHang(hangs.time);
 }
 
 absl::StatusOr<std::string> Background::ListenAt(const std::string& where) {
@@ -466,7 +498,7 @@ void Background::EndWaits() {
 }
 
 void Background::SayWhatRuns(bool functions_run) const {
-  for (const auto& server : ended_servers_) {
+  for (const auto& [held, server] : ended_servers_) {
     if (server->IsOver()) continue;
     return report_(TheEndWaitsFor("the server " + QuotedName(server->name())));
   }

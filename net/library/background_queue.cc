@@ -1,5 +1,6 @@
 #include "net/library/background_queue.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 #include <variant>
@@ -74,13 +75,17 @@ bool BackgroundQueue::Update(registry::HeldId held, registry::Value value) {
 
 void BackgroundQueue::BeginSlice() {
   slice_left_ = kSliceMax;
+  reply_bytes_left_ = ReplyFlow::kQueuedBytesMax;
   PostBacklog();
 }
 
 // This needs no lock, because only the background thread changes loop_.
 void BackgroundQueue::PostBacklog() {
-  if (backlog_.empty()) return;
+  if (backlog_.empty() && replies_.empty()) return;
   loop_->Post([this] {
+    for (; reply_bytes_left_ > 0 && !replies_.empty(); replies_.pop_front()) {
+      HandleReply(std::move(replies_.front()));
+    }
     for (; slice_left_ > 0 && !backlog_.empty(); --slice_left_) {
       backlog_.front()(background_);
       backlog_.pop_front();
@@ -115,7 +120,18 @@ bool BackgroundQueue::Call(registry::StartMessage start, Told told) {
 }
 
 bool BackgroundQueue::Answer(registry::MessageRun run) {
-  return Add(std::move(run));
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (loop_ == nullptr) return false;
+  reply_flow_.OnQueued(ReplyFlow::BytesOf(run));
+  AddLocked(std::move(run));
+  return true;
+}
+
+void BackgroundQueue::HandleReply(registry::MessageRun&& reply) {
+  const size_t bytes = ReplyFlow::BytesOf(reply);
+  reply_bytes_left_ -= std::min(bytes, reply_bytes_left_);
+  background_->Do(std::move(reply));
+  reply_flow_.OnHandled(bytes);
 }
 
 bool BackgroundQueue::Complete(ActorTaskDone done) {
@@ -128,10 +144,14 @@ void BackgroundQueue::TakeItems() {
     taken_.swap(items_);
   }
   for (Item& item : taken_) {
-    // The results of handlers never wait for a slice.
     if (auto* run = std::get_if<registry::MessageRun>(&item)) {
-      background_->Do(std::move(*run));
+      if (reply_bytes_left_ > 0 && replies_.empty()) {
+        HandleReply(std::move(*run));
+      } else {
+        replies_.push_back(std::move(*run));
+      }
     } else if (auto* done = std::get_if<ActorTaskDone>(&item)) {
+      // The results of actors never wait for a slice.
       std::visit([this](auto& one) { background_->Do(std::move(one)); }, *done);
     } else if (slice_left_ > 0 && backlog_.empty()) {
       --slice_left_;
@@ -179,7 +199,7 @@ void BackgroundQueue::set_servers_refusal(
 
 void BackgroundQueue::Close() {
   const std::lock_guard<std::mutex> lock(mutex_);
-  slice_left_ = SIZE_MAX;
+  slice_left_ = reply_bytes_left_ = SIZE_MAX;
   PostBacklog();
   loop_ = nullptr;
 }

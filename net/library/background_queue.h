@@ -19,6 +19,7 @@
 
 #include "net/library/hosted_actors.h"
 #include "net/library/open_requests.h"
+#include "net/library/reply_flow.h"
 #include "net/runtime/event_loop.h"
 #include "registry/calls/calls.h"
 #include "registry/program/program_io.h"
@@ -62,6 +63,7 @@ class BackgroundQueue {
   // A call beyond the limits is refused through `told`, on the calling thread.
   bool Call(registry::StartMessage start, Told told);
   bool Answer(registry::MessageRun run);
+  ReplyFlow& reply_flow() { return reply_flow_; }
   bool Complete(ActorTaskDone done);
 
   // The background thread calls one of these before each turn. The turn after
@@ -90,6 +92,7 @@ class BackgroundQueue {
   void Run(Item& item);
   std::optional<OpenRequests::Place> Admit(const registry::StartMessage& start);
   void PostBacklog();
+  void HandleReply(registry::MessageRun&& reply);
 
   mutable std::mutex mutex_;
   std::string trouble_;
@@ -103,6 +106,7 @@ class BackgroundQueue {
   OpenRequests server_calls_;
   OpenRequests actor_calls_;
   const std::string too_many_actor_calls_;
+  ReplyFlow reply_flow_;
   std::atomic<size_t> queued_updates_ = 0;
   // Guarded by mutex_. Each is the last queued update of its name.
   std::map<registry::HeldId, std::shared_ptr<registry::Value>> replaceable_;
@@ -111,6 +115,10 @@ class BackgroundQueue {
   std::vector<Item> taken_;
   size_t slice_left_ = kSliceMax;
   std::deque<Work> backlog_;
+  // Replies have a slice of their own, so that no backlog of requests delays
+  // them.
+  size_t reply_bytes_left_ = ReplyFlow::kQueuedBytesMax;
+  std::deque<registry::MessageRun> replies_;
 };
 
 }  // namespace internal

@@ -431,5 +431,37 @@ TEST_F(CallsTest, ARollingStopLosesNoCall) {
   for (std::thread& thread : threads) thread.join();
 }
 
+TEST_F(CallsTest, LargeRepliesAreProducedNoFasterThanTheyAreSent) {
+  constexpr int kCalls = 200;
+  Client here(OptionsOf(milliseconds(120'000)));
+  Client there(OptionsOf(milliseconds(120'000)));
+  for (Client* caller : {&there, &here}) {
+    std::atomic<int> produced = 0;
+    std::atomic<int> ahead = 0;
+    std::latch done(kCalls);
+    const Held server =
+        here.Unique("r").Start("k", [&](const Message& message) {
+          EXPECT_EQ(message.text, std::to_string(produced++));
+          return std::string(1'000'000, 'x');
+        });
+    // A reply to another server's call is sent after all earlier replies.
+    const Held marker = here.Unique("r").Start(
+        "marker", [&](const Message&) { return std::to_string(produced); });
+    for (int i = 0; i < kCalls; ++i) {
+      caller->Unique("r").CallThen("k", std::to_string(i),
+                                   [&](const auto& reply) {
+                                     EXPECT_TRUE(reply) << reply.error();
+                                     done.count_down();
+                                   });
+    }
+    while (!done.try_wait()) {
+      const auto then = caller->Unique("r").Call("marker", "");
+      ASSERT_TRUE(then) << then.error();
+      ahead = std::max<int>(ahead, produced - std::stoi(*then));
+    }
+    EXPECT_LE(ahead, 60);
+  }
+}
+
 }  // namespace
 }  // namespace raregistry

@@ -21,6 +21,7 @@ std::shared_ptr<HostedActors> Core::Host(HostSettings settings) {
   const Answer wrong =
       invalid_.code != Code::kOk ? invalid_ : CheckHost(settings);
   settings.event.host = registry::ActorHostId(++last_host_);
+  settings.event.threads = settings.threads;
   settings.event.delivery_threads = DeliveryThreads(settings);
   settings.event.without_node = !ProcessMayRunNode();
   registry::HostActors event = settings.event;

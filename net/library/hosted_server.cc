@@ -50,6 +50,7 @@ HostedServer::HostedServer(NameText name, ServerFunction function,
     : name_(std::move(name)),
       threads_(std::move(threads)),
       owner_(std::move(owner)),
+      is_plain_(function.is_plain),
       life_({.eager = IsEager(function), .unique = name_.unique}),
       function_(std::move(function)) {}
 
@@ -95,6 +96,21 @@ std::vector<registry::CallTicket> HostedServer::TakeBack() {
   return tickets;
 }
 
+std::optional<registry::ServerLife::Hang> HostedServer::Inspect() {
+  const std::lock_guard<std::mutex> lock(mutex_);
+  return life_.Inspect(net::Now());
+}
+
+void HostedServer::ReportHang(raft::Duration time) const {
+  Answer notice = Problem(
+      Code::kWaiting,
+      "A handler or callback of the server " + QuotedName(name_) +
+          " has been running for " + std::to_string(time.value() / 1'000'000) +
+          " s, and may hang. The server keeps its name until it returns.");
+  notice.bypasses_report = is_plain_;
+  owner_.report(notice);
+}
+
 void HostedServer::End(registry::StopCause cause) {
   std::unique_lock<std::mutex> lock(mutex_);
   life_.End(cause);
@@ -112,6 +128,7 @@ bool HostedServer::IsOver() {
 void HostedServer::Wake(std::unique_lock<std::mutex> lock) {
   if (threads_->bounded()) return WakeInTurn();
   if (working_) return;
+  HoldBackMessages();
   const std::optional<Action> next = life_.Next(net::Now());
   if (!next.has_value()) return;
   working_ = true;
@@ -127,6 +144,7 @@ void HostedServer::Wake(std::unique_lock<std::mutex> lock) {
 }
 
 void HostedServer::WakeInTurn() {
+  HoldBackMessages();
   const std::optional<Action> next = life_.Next(net::Now());
   if (!next.has_value()) return;
   if (!working_) {
@@ -145,9 +163,26 @@ void HostedServer::LackThread(Action next) {
   if (next == Action::kDispose) function_.ticket = nullptr;
 }
 
+void HostedServer::HoldBackMessages() {
+  life_.mailbox().HoldBack([this](registry::ConnectionId caller) {
+    return owner_.replies->HoldsBack(caller, owner_.held);
+  });
+}
+
+std::optional<HostedServer::Step> HostedServer::BeginStep(
+    std::unique_lock<std::mutex>* lock) {
+  if (owner_.replies->IsFull()) {
+    lock->unlock();
+    owner_.replies->AwaitRoom();
+    lock->lock();
+  }
+  HoldBackMessages();
+  return life_.Begin(net::Now());
+}
+
 void HostedServer::Work() {
   std::unique_lock<std::mutex> lock(mutex_);
-  while (const std::optional<Step> step = life_.Begin(net::Now())) {
+  while (const std::optional<Step> step = BeginStep(&lock)) {
     running = process_;
     stopping = IsStop(step->action);
     lock.unlock();
@@ -192,9 +227,8 @@ void HostedServer::Start(const Step& step) {
                 copy_threw_);
   }
   if (step.replaces && !function_.on_stop) {
-    // Released programs may treat every report as the permanent loss of a name.
     Answer notice = ServerWasReplaced(name_);
-    notice.bypasses_report = function_.is_plain;
+    notice.bypasses_report = is_plain_;
     owner_.report(notice);
   }
   if (!function_.on_start) return;

@@ -9,12 +9,14 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "net/library/callbacks.h"
+#include "net/library/reply_flow.h"
 #include "net/library/result.h"
 #include "net/library/server_threads.h"
 #include "registry/calls/calls_receiver.h"
@@ -87,6 +89,8 @@ struct ServerPlan {
 
 // Callbacks from a server to its client. Any thread may call them.
 struct ServerOwner {
+  registry::HeldId held;
+  std::shared_ptr<ReplyFlow> replies;
   MessageAnswered answered;
   std::function<void(const Answer&)> report;
   // The server could not start, so its name must be released.
@@ -112,6 +116,8 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   void WakeForWork();
   // Removes the messages that have not begun, and returns them in order.
   std::vector<registry::CallTicket> TakeBack();
+  std::optional<registry::ServerLife::Hang> Inspect();
+  void ReportHang(raft::Duration time) const;
   // Stops the server permanently, after the current step.
   void End(registry::StopCause cause);
   // Whether it has stopped permanently and all its messages are answered.
@@ -129,6 +135,8 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   void Wake(std::unique_lock<std::mutex> lock);
   void WakeInTurn();                                   // under the lock
   void LackThread(registry::ServerLife::Action next);  // under the lock
+  void HoldBackMessages();                             // under the lock
+  std::optional<Step> BeginStep(std::unique_lock<std::mutex>* lock);
   void Work();
   // These run without the lock.
   void Perform(const Step& step);
@@ -141,6 +149,9 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   const NameText name_;
   const std::shared_ptr<ServerThreads> threads_;
   const ServerOwner owner_;
+  // Released programs may treat every report as the permanent loss of a name,
+  // so the notices about a plain server go to std::cerr.
+  const bool is_plain_;
   std::mutex mutex_;
   registry::ServerLife life_;
   registry::Pid process_;

@@ -487,7 +487,9 @@ Answer OfCall(const NameText& name, const registry::MessageDone& done) {
             " If the server process has died, try again after its name is "
             "released, which takes up to its lease or grace period.");
   }
-  if (done.error == Error::kUnavailable && done.text == registry::kServerGone) {
+  if (done.error == Error::kUnavailable &&
+      (done.text == registry::kServerGone ||
+       done.text == registry::kServerStops)) {
     return Problem(
         Code::kUnavailable,
         what + Because(done.text) + " Try again after the name is released.");

@@ -4,7 +4,7 @@
 //   <dir>/identity              cluster id, node id, incarnation, voters
 //   <dir>/disk                  which disk this is, and who founded the cluster
 //   <dir>/wal/000000000001.wal  segments, numbered
-//   <dir>/wal/spare             room for the next one
+//   <dir>/wal/spare2            room for the next one
 //   <dir>/wal/reserve           a little room for a start on a full disk
 //   <dir>/snapshots/            see SnapshotStore; made with the first one
 //

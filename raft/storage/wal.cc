@@ -31,12 +31,13 @@ absl::StatusOr<std::unique_ptr<Wal>> Wal::Start(
   if (!names.ok()) return names.status();
   // Release 1.6 wrote zeros to the spare, and ignored a failed sync. Batches in
   // those blocks would be lost at a reboot, and nothing identifies such a file.
-  if (std::ranges::find(*names, kSpareSegment) != names->end()) {
-    absl::Status removed = vfs->Remove(wal->PathOf(kSpareSegment));
+  if (std::ranges::find(*names, kOldSpareSegment) != names->end()) {
+    absl::Status removed = vfs->Remove(wal->PathOf(kOldSpareSegment));
     // Some file systems free the space only when the deletion is durable.
     if (removed.ok()) removed = vfs->SyncDir(wal->dir_);
     if (!removed.ok() && !absl::IsResourceExhausted(removed)) return removed;
   }
+  wal->spare_ = std::ranges::find(*names, kSpareSegment) != names->end();
   if (std::ranges::find(*names, kReserveSegment) != names->end()) {
     auto file = vfs->Open(wal->PathOf(kReserveSegment), OpenMode::kRead);
     const auto size = file.ok() ? (*file)->Size() : file.status();
@@ -203,10 +204,11 @@ absl::Status Wal::HoldReserve() {
 }
 
 // No room is no error: *held tells. Durable, because a node that comes back on
-// a full disk needs it.
+// a full disk needs it. A start trusts the name, so that comes after the sync.
 absl::Status Wal::Hold(const char* name, uint64_t size, bool* held) {
-  const std::string path = PathOf(name);
-  absl::Status status = RemoveIfThere(vfs_, path);
+  const std::string path = PathOf(kTemporarySegment);
+  absl::Status status = RemoveIfThere(vfs_, PathOf(name));
+  if (status.ok()) status = RemoveIfThere(vfs_, path);
   if (absl::IsResourceExhausted(status)) return absl::OkStatus();
   if (!status.ok()) return status;
   absl::StatusOr<std::unique_ptr<File>> file =
@@ -214,12 +216,15 @@ absl::Status Wal::Hold(const char* name, uint64_t size, bool* held) {
   status = file.status();
   if (status.ok()) status = (*file)->Preallocate(size);
   if (status.ok()) status = (*file)->Sync();
-  if (status.ok()) status = vfs_->SyncDir(dir_);
+  if (status.ok()) status = vfs_->Rename(path, PathOf(name));
+  const bool renamed = status.ok();
+  if (renamed) status = vfs_->SyncDir(dir_);
   *held = status.ok();
   if (*held) return status;
-  // The file takes up space, and the next start must not rely on it.
+  // The file takes up space.
   if (file.ok()) *file = nullptr;
-  const absl::Status removed = RemoveIfThere(vfs_, path);
+  const absl::Status removed =
+      RemoveIfThere(vfs_, renamed ? PathOf(name) : path);
   return absl::IsResourceExhausted(status) ? removed : status;
 }
 
@@ -342,8 +347,8 @@ absl::Status Wal::TakeHeld(const char* name, uint64_t size,
   if (!opened.ok()) return opened.status();
   const absl::StatusOr<uint64_t> before = (*opened)->Size();
   if (!before.ok()) return before.status();
-  // For a large batch; or it is of an earlier life with other options, or of a
-  // crash before its sync.
+  // For a large batch; or it is of an earlier life with other options, or of an
+  // earlier release that crashed before its sync.
   absl::Status status = (*opened)->Preallocate(size);
   if (!status.ok()) {
     // A file system may keep what it did give, up to the last block of the

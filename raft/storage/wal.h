@@ -29,8 +29,8 @@ class Wal {
   // A file of that name is replaced atomically. `header.block_bytes` and sizes
   // come from `options`; on a disk without room for that the first segment is a
   // smaller one, if need be on the room that was held for this. Only without
-  // that the answer is ResourceExhausted. An existing spare is deleted; Release
-  // creates a new one.
+  // that the answer is ResourceExhausted. The segment takes the place of an
+  // existing spare; Release creates a new one.
   static absl::StatusOr<std::unique_ptr<Wal>> Start(
       Vfs* vfs, std::string dir, const StorageOptions& options,
       SegmentHeader header, std::span<const Persist> first_batch,
@@ -109,8 +109,10 @@ absl::Status CreateFirstSegment(Vfs* vfs, const std::string& dir,
 // The name under which a segment is prepared.
 inline constexpr char kTemporarySegment[] = "next.tmp";
 // The name of a segment's room that is held for the next one. Nothing is
-// written to a file of this name.
-inline constexpr char kSpareSegment[] = "spare";
+// written to a file of this name, and a file gets it only after its sync.
+inline constexpr char kSpareSegment[] = "spare2";
+// Its name up to release 1.7. Such a file is never used.
+inline constexpr char kOldSpareSegment[] = "spare";
 // Likewise a small part of one, for a start on a full disk alone.
 inline constexpr char kReserveSegment[] = "reserve";
 

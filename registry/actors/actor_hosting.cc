@@ -128,7 +128,7 @@ void ActorHosting::Advance(HostedActor actor, Env* env) {
     batches_.Withdraw(actor);
   }
   if (status.IsFree(*actor.activation) && !actor->stop.has_value()) {
-    const auto waiting = calls_.Peek(actor->id);
+    const auto waiting = calls_.Peek(actor, env->now);
     if (waiting && !batches_.Defer(actor, *waiting)) StartCalls(actor, env);
   }
   if (!actor->stop.has_value()) return;
@@ -500,6 +500,7 @@ void ActorHosting::OnTick(Env* env) {
     Advance(actor, env);
   }
   for (auto& [host, type] : types_) {
+    batches_.OnTick(type, env);
     type.condition.OnTick(batches_.busy(host), env);
     deliveries_.OnTick(&type, Parts(env));
   }

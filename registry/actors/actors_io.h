@@ -109,6 +109,7 @@ struct HostActors {
   // How many deliveries of messages may run at once. With 0, it takes none.
   uint64_t delivery_threads = 0;
   bool without_node = false;  // the program certainly embeds no node
+  uint64_t threads = 16;      // for its handlers
   bool operator==(const HostActors&) const = default;
   template <typename F>
   void Fields(F&& f) const {

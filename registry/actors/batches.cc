@@ -53,7 +53,8 @@ Batches::Turn Batches::NewTurn(const HostedType& type, const Host& host,
   const raft::Duration expected = Expected(type, host, object, call);
   const size_t keys = 1 + host.running + (call.nested ? 0 : host.waiting);
   return {call, expected,
-          host.shares.NewClaim(call.caller, expected, object.paid_at, keys)};
+          host.shares.NewClaim(call, expected, object.paid_at, keys,
+                               type.settings.threads)};
 }
 
 // Batches that would only wait for a thread leave a quarter of the room to
@@ -68,9 +69,8 @@ bool Batches::HasRoom(const HostedType& type, const Host& host, uint64_t tag) {
 
 void Batches::Grant(Object* object, const Turn& turn) {
   object->claim = turn.claim;
-  object->method = static_cast<uint32_t>(turn.call.method);
-  object->guessed = !turn.call.took.has_value();
-  object->nested = turn.call.nested;
+  object->call = turn.call;
+  object->guessed = !turn.call.took.has_value() || turn.claim.favored;
 }
 
 void Batches::SetWaiting(Host* host, Object* object, bool waiting) {
@@ -114,7 +114,7 @@ bool Batches::Defer(HostedActor actor, const WaitingCall& call) {
   const ThreadShares::Claim& held = object.turn.claim;
   if (!object.status.deferred ||
       (turn.claim.tag < held.tag &&
-       (call.caller != held.caller || 2 * turn.claim.weight < held.weight))) {
+       (call.caller != held.caller || 2 * turn.claim.counted < held.counted))) {
     Enqueue(&host, actor->id, &object, turn);
   }
   SetWaiting(&host, &object, true);
@@ -136,8 +136,9 @@ ActivationId Batches::NextDeferred(const HostedType& type) {
     const bool has_calls = object.waiting;
     SetWaiting(&host, &object, false);
     // A burst that looked quick must not stay ahead once it has proved slow.
-    if (has_calls && IsMisjudged(turn.expected.value(),
-                                 Expected(type, host, object, turn.call))) {
+    if (has_calls && (host.shares.IsOutdated(turn.claim) ||
+                      IsMisjudged(turn.expected.value(),
+                                  Expected(type, host, object, turn.call)))) {
       Enqueue(&host, id, &object, NewTurn(type, host, object, turn.call));
       SetWaiting(&host, &object, true);
       continue;
@@ -158,6 +159,12 @@ std::vector<ActivationId> Batches::OnHandlersSeen(const HostedType& type,
   const uint64_t batches_max = type.settings.batches_max;
   host.crowded =
       !seen.has_free_thread && seen.running.size() <= batches_max / 2;
+  for (const RunningHandler& one : seen.running) {
+    const auto found = objects_.find(one.activation.value());
+    if (found != objects_.end() && found->second.runs_calls) {
+      host.shares.NoteRunning(&found->second.claim);
+    }
+  }
   host.blocking.clear();
   if (!seen.has_free_thread || host.running < batches_max) return {};
   for (const RunningHandler& one : seen.running) {
@@ -203,11 +210,11 @@ void Batches::BeginTurn(HostedActor actor, RunBatch* run) {
   Object& object = Of(actor->id);
   object.runs_calls = true;
   host.shares.Add(object.claim);
-  if (object.nested) ++host.nested;
+  if (object.call.nested) ++host.nested;
   if (object.guessed) host.guessed.push_back(actor->id);
   host.highest_tag = std::max(host.highest_tag, object.claim.tag);
   run->tag = object.claim.tag;
-  run->nested = object.nested;
+  run->nested = object.call.nested;
   run->time = actor.type->load.BatchTime(object.status.earned);
 }
 
@@ -215,7 +222,7 @@ void Batches::EndTurn(Host* host, Object* object, const BatchRun& run,
                       raft::Time now) {
   const bool ran_calls = std::exchange(object->runs_calls, false);
   if (ran_calls) host->shares.Remove(object->claim);
-  if (ran_calls && object->nested) --host->nested;
+  if (ran_calls && object->call.nested) --host->nested;
   const bool guessed = ran_calls && object->guessed;
   if (guessed) std::erase(host->guessed, run.activation);
   if (host->running == 1) {
@@ -265,6 +272,12 @@ bool Batches::EndRun(HostedActor actor, const BatchRun& run, raft::Time now) {
   return true;
 }
 
+void Batches::OnTick(const HostedType& type, Env* env) {
+  Host& host = hosts_.at(type.settings.host);
+  host.surprised |= host.shares.OnTick(env->now, type.settings.threads);
+  RecallMisjudged(type, env);
+}
+
 // A burst of slow calls to new keys looks quick until the first one ends. Its
 // other batches would keep their low tags, and fill all threads again and
 // again.
@@ -273,10 +286,9 @@ void Batches::RecallMisjudged(const HostedType& type, Env* env) {
   if (!std::exchange(host.surprised, false)) return;
   std::erase_if(host.guessed, [&](ActivationId id) {
     const Object& object = Of(id);
-    const WaitingCall call{.method = object.method,
-                           .caller = object.claim.caller};
-    if (!IsMisjudged(static_cast<int64_t>(object.claim.weight),
-                     Expected(type, host, object, call))) {
+    if (!host.shares.IsOutdated(object.claim) &&
+        !IsMisjudged(static_cast<int64_t>(object.claim.weight),
+                     Expected(type, host, object, object.call))) {
       return false;
     }
     env->Emit(RecallBatch{type.settings.host, id});

@@ -64,6 +64,7 @@ class Batches {
   // Returns whether the batch has run. If so, QueueSave, AwaitConfirmation or
   // Complete follows.
   bool EndRun(HostedActor actor, const BatchRun& run, raft::Time now);
+  void OnTick(const HostedType& type, Env* env);
   // Follows the measurement of a batch of calls. If that batch was far slower
   // than guessed, this recalls the waiting batches that shared the mistake.
   void RecallMisjudged(const HostedType& type, Env* env);
@@ -112,7 +113,8 @@ class Batches {
     // places from which they have moved up.
     std::vector<Place> deferred;
     size_t waiting = 0;  // deferred actors that have calls
-    // The RunBatch effects whose tags rest on HostLoad::FirstTime.
+    // The RunBatch effects whose tags rest on HostLoad::FirstTime, or on the
+    // absence of strain.
     std::vector<ActivationId> guessed;
     bool surprised = false;  // one of them has just proved far slower
     ThreadShares shares;
@@ -132,9 +134,8 @@ class Batches {
     Turn turn;              // while it is deferred
     // Of the batch of calls that runs, or that may begin now.
     ThreadShares::Claim claim;
-    uint32_t method = 0;
-    bool guessed = false;  // the actor had not run the method before
-    bool nested = false;
+    WaitingCall call;
+    bool guessed = false;  // it belongs in Host::guessed
     bool runs_calls = false;
     bool waiting = false;  // it counts in Host::waiting
     ThreadShares::PaidAt paid_at;

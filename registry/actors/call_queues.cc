@@ -126,8 +126,8 @@ bool CallQueues::HasQueued(ActivationId id) const {
   return found != calls_of_.end() && !found->second.queue.empty();
 }
 
-std::optional<WaitingCall> CallQueues::Peek(ActivationId id) {
-  Calls* const found = Find(id);
+std::optional<WaitingCall> CallQueues::Peek(HostedActor actor, raft::Time now) {
+  Calls* const found = Find(actor->id);
   if (found == nullptr) return std::nullopt;
   Calls& calls = *found;
   if (calls.queue.empty()) {
@@ -135,8 +135,11 @@ std::optional<WaitingCall> CallQueues::Peek(ActivationId id) {
     return std::nullopt;
   }
   const Request& first = calls.queue.front();
-  return WaitingCall{first.method, calls.nested, first.caller(),
-                     calls.times.Find(first.method)};
+  const std::optional<raft::Duration> took = calls.times.Find(first.method);
+  const raft::Duration patience =
+      first.LatestStart(actor.type->load, calls.times, now) - first.arrived;
+  return WaitingCall{first.method, calls.nested, first.caller(), took,
+                     now + (took.value_or(kBatchTime) + patience.value() / 2)};
 }
 
 // A caller's later requests must not run until it has seen the refusal:

@@ -36,7 +36,7 @@ class CallQueues {
   // Like HasQueued, but ignores the reads of subscriptions.
   bool HasQueuedCall(ActivationId id);
   // Returns nullopt if no call is queued.
-  std::optional<WaitingCall> Peek(ActivationId id);
+  std::optional<WaitingCall> Peek(HostedActor actor, raft::Time now);
 
   // Moves calls from the queue to the batch. Returns whether it found any.
   bool FormBatch(HostedActor actor, const BatchStatus& status, Env* env);

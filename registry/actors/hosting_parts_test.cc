@@ -38,7 +38,8 @@ class HostingPartTest : public testing::Test {
                              .durable = true,
                              .batches_max = 1,
                              .methods = {"add"},
-                             .delivery_threads = 1};
+                             .delivery_threads = 1,
+                             .threads = 1};
   HostedType type_{settings_};
   Activation activation_{.id = ActivationId(5),
                          .host = settings_.host,

@@ -1,6 +1,7 @@
 #include "registry/actors/thread_shares.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace raregistry::registry {
 namespace {
@@ -10,6 +11,7 @@ namespace {
 constexpr raft::Duration kBatchCostMin = raft::Micros(100);
 // A handler that hung once must not hold its key back for long.
 constexpr raft::Duration kBatchCostMax = raft::Millis(10'000);
+constexpr raft::Duration kStrainTime = raft::Millis(5'000);
 
 uint64_t BatchCost(raft::Duration took) {
   return std::clamp(took, kBatchCostMin, kBatchCostMax).value();
@@ -38,39 +40,77 @@ std::optional<raft::Duration> ActorTimes::Find(size_t method) const {
   return std::nullopt;
 }
 
-ThreadShares::Claim ThreadShares::NewClaim(SessionId caller,
+bool ThreadShares::OnTick(raft::Time now, size_t threads) {
+  if (slow_ > threads) strained_until_ = now + kStrainTime;
+  while (!overdue_.empty() && *overdue_.begin() <= now) {
+    overdue_.erase(overdue_.begin());
+    strained_until_ = now + kStrainTime;
+  }
+  return !std::exchange(strained_, now < strained_until_) && strained_;
+}
+
+ThreadShares::Claim ThreadShares::NewClaim(const WaitingCall& call,
                                            raft::Duration expected,
-                                           PaidAt paid_at, size_t keys) const {
-  const uint64_t debt = std::max(paid_at.value(), share_) - share_;
-  const uint64_t weight = debt + BatchCost(expected);
+                                           PaidAt paid_at, size_t keys,
+                                           size_t threads) const {
+  const uint64_t small = BatchCost(kBatchTime);
+  const uint64_t average = total_weight_ / keys;
+  uint64_t debt = std::max(paid_at.value(), share_) - share_;
+  const bool forgiven = !strained_ && debt > small;
+  if (forgiven) debt = small;
+  uint64_t cost = BatchCost(expected);
+  const uint64_t weight = debt + cost;
+  const bool slow = cost > 2 * std::max(small, average);
+  // Calls to new keys come in bursts, which would fill all threads.
+  if (slow && !strained_ && call.took.has_value() && slow_ + 1 < threads) {
+    cost = std::max(small, average);
+  }
+  const uint64_t counted = debt + cost;
   // With its key's share alone, a rare slow call could never meet its timeout.
   // A key that keeps making such calls has a debt, and gets only its share.
-  const uint64_t repeated = std::min(debt, BatchCost(expected));
-  const auto busy = callers_.find(caller.value());
+  const uint64_t repeated = strained_ ? std::min(debt, cost) : 0;
+  const auto busy = callers_.find(call.caller.value());
   const Caller own = busy == callers_.end() ? Caller() : busy->second;
   const size_t callers = callers_.size() + (own.keys == 0 ? 1 : 0);
   // Likewise, a caller's many slow calls must not push the light keys aside.
-  const uint64_t usual = std::min(total_weight_ / keys, BatchCost(expected));
-  const uint64_t heavy = std::max(repeated, BatchCost(expected) - usual);
-  const uint64_t as_key = weight * keys;
-  const uint64_t as_caller = (own.weight + weight + heavy * own.keys) * callers;
-  const uint64_t as_last = total_weight_ + weight + repeated * keys;
+  const uint64_t heavy = std::max(repeated, cost - std::min(average, cost));
+  const uint64_t as_key = counted * keys;
+  const uint64_t as_caller =
+      (own.weight + counted + heavy * own.keys) * callers;
+  const uint64_t as_last = total_weight_ + counted + repeated * keys;
   const uint64_t tag = clock_ + std::min({as_key, as_caller, as_last});
-  return {tag, caller, weight, share_};
+  // A wait that only pays a debt must not prolong the strain for ever.
+  return {tag,     call.caller,
+          weight,  share_,
+          counted, repeated > small ? raft::Time::Never() : call.overdue,
+          slow,    forgiven || (slow && !strained_)};
 }
 
 void ThreadShares::Add(const Claim& claim) {
   Caller& caller = callers_[claim.caller.value()];
-  caller.weight += claim.weight;
+  caller.weight += claim.counted;
   ++caller.keys;
-  total_weight_ += claim.weight;
+  total_weight_ += claim.counted;
+  if (claim.slow) ++slow_;
+  if (claim.overdue != raft::Time::Never()) overdue_.insert(claim.overdue);
 }
 
 void ThreadShares::Remove(const Claim& claim) {
   const auto busy = callers_.find(claim.caller.value());
-  busy->second.weight -= claim.weight;
-  total_weight_ -= claim.weight;
+  busy->second.weight -= claim.counted;
+  total_weight_ -= claim.counted;
   if (--busy->second.keys == 0) callers_.erase(busy);
+  if (claim.slow) --slow_;
+  EraseOverdue(claim.overdue);
+}
+
+void ThreadShares::NoteRunning(Claim* claim) {
+  EraseOverdue(std::exchange(claim->overdue, raft::Time::Never()));
+}
+
+void ThreadShares::EraseOverdue(raft::Time time) {
+  const auto found = overdue_.find(time);
+  if (found != overdue_.end()) overdue_.erase(found);
 }
 
 // Keys and callers together are promised more time than there is, and estimates

@@ -9,6 +9,12 @@
 // Keys alone would not do, because a job that uses each key once looks lighter
 // than any busy key. Callers alone would not do, because one program can send
 // both loads, and one job can have many sessions.
+//
+// A slow method is no overload. These rules apply in full only while the host
+// is *strained*: a batch has recently waited for half as long as it could, or
+// there were more slow batches than threads. Otherwise large debts are
+// forgiven, and a slow batch counts as an average one if it leaves a thread for
+// the others. It then waits about as long as they do.
 #ifndef RAREGISTRY_REGISTRY_ACTORS_THREAD_SHARES_H_
 #define RAREGISTRY_REGISTRY_ACTORS_THREAD_SHARES_H_
 
@@ -17,6 +23,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "absl/container/btree_set.h"
 #include "absl/container/flat_hash_map.h"
 #include "registry/actors/actors_io.h"
 
@@ -47,6 +54,8 @@ struct WaitingCall {
   SessionId caller = {};
   // The method's run time on this actor, if it is known.
   std::optional<raft::Duration> took = std::nullopt;
+  // The host is strained if the call has not run by then.
+  raft::Time overdue = raft::Time::Never();
 };
 
 class ThreadShares {
@@ -57,16 +66,28 @@ class ThreadShares {
     SessionId caller = {};
     uint64_t weight = 0;  // microseconds of thread time
     uint64_t share = 0;   // share_ at its arrival
+    uint64_t counted =
+        0;  // less than `weight` if it counts as an average batch
+    raft::Time overdue = raft::Time::Never();  // see WaitingCall
+    bool slow = false;     // far slower than the average batch
+    bool favored = false;  // under strain, its tag would be far higher
   };
   // The value of share_ at which a key has paid for its earlier batches.
   using PaidAt = raft::StrongNumber<struct PaidAtTag>;
 
+  // Returns whether the host has just become strained.
+  bool OnTick(raft::Time now, size_t threads);
+  bool IsOutdated(const Claim& claim) const {
+    return claim.favored && strained_;
+  }
   // `keys` counts the busy keys, including this key.
-  Claim NewClaim(SessionId caller, raft::Duration expected, PaidAt paid_at,
-                 size_t keys) const;
+  Claim NewClaim(const WaitingCall& call, raft::Duration expected,
+                 PaidAt paid_at, size_t keys, size_t threads) const;
   // A claim counts against its caller between these two calls.
   void Add(const Claim& claim);
   void Remove(const Claim& claim);
+  // The batch has a thread, so it cannot become overdue any more.
+  void NoteRunning(Claim* claim);
   // The thread time that each busy key has been entitled to since the claim.
   raft::Duration ShareSince(const Claim& claim) const {
     return raft::Micros(static_cast<int64_t>(share_ - claim.share));
@@ -81,10 +102,16 @@ class ThreadShares {
     uint64_t keys = 0;
   };
 
+  void EraseOverdue(raft::Time time);
+
   uint64_t clock_ = 0;
   uint64_t share_ = 0;  // the thread time of a key that was always busy
   uint64_t total_weight_ = 0;
   absl::flat_hash_map<uint64_t, Caller> callers_;  // never iterated
+  size_t slow_ = 0;                                // claims
+  absl::btree_multiset<raft::Time> overdue_;       // of the claims
+  raft::Time strained_until_;
+  bool strained_ = false;
 };
 
 }  // namespace raregistry::registry

@@ -72,13 +72,13 @@ void Calls::Expire(MessageId id, std::string_view why, CallsEffects* effects) {
   std::string trouble = why.empty() ? route.trouble : std::string(why);
   // The members have named the holder, so the message waits for that program.
   if (why.empty() && route.refused != 0) {
-    trouble = kServerGone;
+    trouble = route.gone;
   } else if (why.empty() && route.at.has_value()) {
     const auto peer = peers_.find(route.at->address);
     const bool answers = peer != peers_.end() &&
                          peer->second.state == PeerState::kOpen &&
                          !peer->second.asked.has_value();
-    trouble = answers ? std::string(kServerIsFull)
+    trouble = answers ? WhyWindowIsFull(route)
                       : std::string(kServerUnreachable) + route.at->address;
   }
   effects->push_back(MessageDone{id, Error::kUnavailable, std::move(trouble)});
@@ -87,6 +87,14 @@ void Calls::Expire(MessageId id, std::string_view why, CallsEffects* effects) {
   const RouteId of = message.route;
   Erase(id);
   Pump(of, effects);
+}
+
+std::string Calls::WhyWindowIsFull(const Route& route) const {
+  if (route.hangs) return std::string(kServerRefused).append(kHandlerHangs);
+  // An overloaded server still replies to its oldest message, or refuses it.
+  const bool silent =
+      !route.sent.empty() && messages_.at(route.sent.begin()->second).told;
+  return std::string(silent ? kServerIsSilent : kServerIsFull);
 }
 
 void Calls::OnEvent(StartMessage&& event, CallsEffects* effects) {
@@ -244,7 +252,7 @@ void Calls::OnEvent(MessageAnswered&& event, CallsEffects* effects) {
   if (event.outcome == CallOutcome::kNoProcess) {
     if (route.refused == 0) {
       route.refused = message.order;
-      Doubt(&route, /*gone=*/true);
+      Doubt(&route, event.text == kStopping ? kServerStops : kServerGone);
     }
     if (message.told) {
       Erase(event.message);
@@ -256,6 +264,8 @@ void Calls::OnEvent(MessageAnswered&& event, CallsEffects* effects) {
   route.doubts = 0;
   route.doubted = Pid();
   route.trouble.clear();
+  route.hangs =
+      event.outcome == CallOutcome::kFull && event.text == kHandlerHangs;
   Finish(std::move(event), effects);
   Pump(id, effects);
 }

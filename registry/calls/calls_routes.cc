@@ -25,9 +25,10 @@ void Calls::Find(RouteId id, Route* route, CallsEffects* effects) {
       FindHolder{.route = id, .registry = route->registry, .key = route->key});
 }
 
-void Calls::Doubt(Route* route, bool gone) {
+void Calls::Doubt(Route* route, std::string_view gone) {
   route->doubted = route->at->process;
   route->gone = gone;
+  route->hangs = false;
   ++route->doubts;
 }
 
@@ -72,8 +73,8 @@ void Calls::OnEvent(const HolderFound& event, CallsEffects* effects) {
       // The old holder is still registered. The registration of its successor
       // ends the wait.
       if (route.waiting.empty()) return;
-      route.trouble = route.gone
-                          ? std::string(kServerGone)
+      route.trouble = !route.gone.empty()
+                          ? std::string(route.gone)
                           : std::string(kServerUnreachable) + host->address;
       route.asking = route.patient = true;
       route.asked = last_order_;
@@ -198,7 +199,7 @@ void Calls::LosePeer(const std::string& address, bool nothing_begun,
     if (lost == routes_.end()) continue;
     Route& route = lost->second;
     if (!route.at.has_value() || route.at->address != address) continue;
-    if (route.refused == 0) Doubt(&route, /*gone=*/false);
+    if (route.refused == 0) Doubt(&route, /*gone=*/"");
     for (const auto& [order, message] : std::exchange(route.sent, {})) {
       if (nothing_begun && !messages_.at(message).told) {
         route.waiting.emplace(order, message);

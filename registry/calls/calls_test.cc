@@ -420,5 +420,34 @@ TEST(CallsCodecTest, UnknownCallersAreRefused) {
   EXPECT_FALSE(DecodeCallResponse("", &response));  // no outcome
 }
 
+TEST(CallsTest, AFullWindowIsBlamedOnWhatTheCallerKnows) {
+  Hand hand({.window_messages = 2});
+  hand.Start(1, 100);
+  hand.Start(2, 100);
+  hand.Found(7, kHere);
+  hand.Step(HostOpened{kHere});
+  hand.Start(3, 200);
+  hand.SleepUntil(100);
+  hand.SleepUntil(200);
+  EXPECT_EQ(hand.told.back().text, kServerIsSilent);
+  hand.Start(4, 900);
+  hand.Start(5, 300);
+  hand.Answer(2, CallOutcome::kFull, std::string(kHandlerHangs));
+  hand.SleepUntil(300);
+  EXPECT_EQ(hand.told.back().message, MessageId(5));
+  EXPECT_TRUE(hand.told.back().text.ends_with(kHandlerHangs));
+}
+
+TEST(CallsTest, AServerThatIsStoppingIsNotCalledGone) {
+  Hand hand;
+  hand.Start(1, 100);
+  hand.Found(7, kHere);
+  hand.Step(HostOpened{kHere});
+  hand.Answer(1, CallOutcome::kNoProcess, std::string(kStopping));
+  hand.Found(7, kHere);
+  hand.SleepUntil(100);
+  EXPECT_EQ(hand.told.at(0).text, kServerStops);
+}
+
 }  // namespace
 }  // namespace raregistry::registry

@@ -133,5 +133,33 @@ TEST(SlowCallTest, TheHostIsNeverSilentWhileBytesMoveInEitherDirection) {
   EXPECT_GT(up.unsent.size(), 3 * text.size());
 }
 
+TEST(MailboxOverloadTest, ACongestedCallerDelaysOnlyItsOwnMessages) {
+  Mailbox mailbox;
+  for (const char* text : {"1a", "2a", "3a", "1b", "2b", "3b", "1c"}) {
+    mailbox.Put({{ConnectionId(text[0] - '0')}, text});
+  }
+  const auto run = [&](const std::string& congested, int count) {
+    std::string ran;
+    for (; count > 0; --count) {
+      mailbox.HoldBack([&](ConnectionId id) {
+        return congested.find(std::to_string(id.value())) != std::string::npos;
+      });
+      if (const auto next = mailbox.Begin({}, raft::Time::Never())) {
+        ran += next->text;
+        mailbox.End();
+      }
+    }
+    return ran;
+  };
+  EXPECT_EQ(run("12", 3), "3a3b");
+  EXPECT_TRUE(mailbox.empty());
+  mailbox.Put({{ConnectionId(4)}, "4a"});
+  EXPECT_EQ(run("", 2), "1a2a");
+  EXPECT_EQ(run("1", 1), "2b");
+  std::string left;
+  for (const Mailbox::Item& item : mailbox.TakeAll()) left += item.text;
+  EXPECT_EQ(left, "1b1c4a");
+}
+
 }  // namespace
 }  // namespace raregistry::registry

@@ -150,6 +150,14 @@ constexpr TitleRule kTitleRules[] = {
      .title = "the server that holds this name is gone, but its lease still "
               "runs; try again after the name is released"},
     {.error = Error::kUnavailable,
+     .equals = kServerStops,
+     .title = "the server that holds this name is stopping; try again after "
+              "the name is released"},
+    {.error = Error::kUnavailable,
+     .equals = kServerIsSilent,
+     .title = "the server that holds this name has not replied to earlier "
+              "calls; try again"},
+    {.error = Error::kUnavailable,
      .contains = kServerUnreachable,
      .title = "this node cannot connect to the server that holds this name; "
               "try again"},

@@ -13,11 +13,14 @@ constexpr raft::Duration kFailureReportInterval = raft::Millis(5'000);
 constexpr raft::Duration kFailureReportPause = raft::Millis(1'000);
 // With these limits, a report stays below the 2 KiB that a node accepts.
 constexpr size_t kReportedTargetsMax = 3;
+constexpr int kReportedHangsMax = 2;
+constexpr size_t kHungNameBytesMax = 100;
 constexpr size_t kExplainedBytesMax = 240;
 constexpr raft::Duration kExplanationLifetime = raft::Millis(12'000);
 
 bool AnyFails(FailureReports::Meters meters, raft::Time now) {
   return meters.servers->IsFailing(now) ||
+         !meters.own_servers->hung().empty() ||
          (meters.actors != nullptr && meters.actors->IsFailing(now));
 }
 
@@ -55,6 +58,13 @@ std::string FailureReports::Take(Meters meters, const Client& client,
       calls.set_error_text(explained_.substr(0, kExplainedBytesMax));
     }
     *report.add_failing() = std::move(calls);
+  }
+  for (const auto& [held, hang] : meters.own_servers->hung()) {
+    if (report.hung_size() == kReportedHangsMax) break;
+    top::HungServer* hung = report.add_hung();
+    hung->set_registry(hang.registry.substr(0, kHungNameBytesMax));
+    hung->set_key(hang.key.substr(0, kHungNameBytesMax));
+    hung->set_micros((now - hang.since).value());
   }
   return report.SerializeAsString();
 }

@@ -1,5 +1,5 @@
-// FailureReports tells the program's node while calls keep failing, for
-// `registryctl top`. Otherwise it sends nothing, and wakes nobody.
+// FailureReports tells the program's node while calls keep failing or a server
+// hangs, for `registryctl top`. Otherwise it sends nothing, and wakes nobody.
 #ifndef RAREGISTRY_REGISTRY_PROGRAM_FAILURE_REPORTS_H_
 #define RAREGISTRY_REGISTRY_PROGRAM_FAILURE_REPORTS_H_
 
@@ -8,6 +8,7 @@
 
 #include "raft/base/types.h"
 #include "registry/client/client.h"
+#include "registry/program/servers.h"
 #include "registry/top/call_meter.h"
 
 namespace raregistry::registry {
@@ -17,6 +18,7 @@ class FailureReports {
   struct Meters {
     const CallMeter* servers = nullptr;
     const CallMeter* actors = nullptr;  // may be null
+    const Servers* own_servers = nullptr;
   };
 
   // May be in the past.

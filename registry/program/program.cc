@@ -67,7 +67,9 @@ raft::Time Program::NextDeadline() const {
   if (!refused_.empty()) return now_;
   raft::Time next =
       std::min({ClientDue(), calls_.NextDeadline(), sends_.NextDeadline()});
-  if (stage_ < Stage::kLeaves) next = std::min(next, names_.NextDeadline());
+  if (stage_ < Stage::kLeaves) {
+    next = std::min({next, names_.NextDeadline(), servers_.NextDeadline()});
+  }
   if (actors_.has_value() && stage_ < Stage::kLeaves) {
     next = std::min(next, actors_->NextDeadline());
   }
@@ -91,6 +93,7 @@ void Program::TickClient(ProgramEffects* effects) {
 
 void Program::OnEvent(raft::Tick event, ProgramEffects* effects) {
   now_ = std::max(now_, event.now);
+  servers_.OnTick(now_, effects);
   for (CallDone& done : std::exchange(refused_, {})) {
     answers_.push_back(std::move(done));
   }
@@ -331,7 +334,7 @@ void Program::OnEvent(HoldName&& event, ProgramEffects* effects) {
     return;
   }
   if (event.serves) {
-    servers_.Add(event.held);
+    servers_.Add(event);
     listens_ = true;
     if (!std::exchange(serves_, true)) AskToListen(effects);
     WantSessionFor(1, effects);
@@ -453,7 +456,7 @@ void Program::OnEvent(MessageReceived event, ProgramEffects* effects) {
     return;
   }
   const bool stands = names_.MayHoldAs(event.process.local);
-  servers_.OnReceived(std::move(event), stands, now_, effects);
+  servers_.OnReceived(std::move(event), stands, effects);
 }
 
 void Program::OnEvent(StartMessage event, ProgramEffects* effects) {
@@ -475,11 +478,14 @@ void Program::OnEvent(FailureExplained event, ProgramEffects*) {
 
 FailureReports::Meters Program::CallMeters() const {
   return {&calls_.meter(),
-          actors_.has_value() ? &actors_->call_meter() : nullptr};
+          actors_.has_value() ? &actors_->call_meter() : nullptr, &servers_};
 }
 
 raft::Time Program::FailureReportDue() const {
-  return options_.actors.reports && stage_ == Stage::kRuns
+  // A server that hangs also keeps its program from exiting.
+  return options_.actors.reports &&
+                 (stage_ == Stage::kRuns ||
+                  (stage_ == Stage::kEnds && !servers_.hung().empty()))
              ? failure_reports_.Due(CallMeters(), now_)
              : raft::Time::Never();
 }
@@ -518,6 +524,10 @@ void Program::OnEvent(const TakenBack& event, ProgramEffects* effects) {
   if (servers_.OnTakenBack(event, effects) && stage_ < Stage::kLeaves) {
     ToNames(ReleaseName{event.held}, effects);
   }
+}
+
+void Program::OnEvent(const ServersSeen& event, ProgramEffects* effects) {
+  servers_.OnSeen(event, effects);
 }
 
 void Program::OnEvent(ServerStopped event, ProgramEffects* effects) {

@@ -126,6 +126,7 @@ void Program::OnEvent(HandlersSeen event, ProgramEffects* effects) {
   ToActors(std::move(event), effects);
 }
 void Program::OnEvent(CallerCongested event, ProgramEffects* effects) {
+  if (serves_) effects->push_back(event);
   ToActors(event, effects);
 }
 void Program::OnEvent(ActorLinkEvent&& event, ProgramEffects* effects) {

@@ -66,6 +66,22 @@ struct ServerStopped {
   bool operator==(const ServerStopped&) const = default;
   RAREGISTRY_FIELDS(held)
 };
+// A server whose current step has been running for long (ServerLife::Inspect).
+struct HungServer {
+  HeldId held;
+  raft::Time since;
+  // The messages that would have expired behind that step. They never begin.
+  std::vector<CallTicket> refused;
+  bool operator==(const HungServer&) const = default;
+  RAREGISTRY_FIELDS(held, since, refused)
+};
+// The response to InspectServers, which must come before any other event.
+struct ServersSeen {
+  static constexpr std::string_view kName = "ServersSeen";
+  std::vector<HungServer> hung;
+  bool operator==(const ServersSeen&) const = default;
+  RAREGISTRY_FIELDS(hung)
+};
 // The response to Listen. If `address` is empty, `why` gives the cause.
 struct Listening {
   static constexpr std::string_view kName = "Listening";
@@ -163,22 +179,24 @@ struct FailureExplained {
 };
 
 struct ProgramEvent
-    : std::variant<
-          raft::Tick, LinkOpened, LinkClosed, ResponseReceived, HostOpened,
-          HostClosed, MessageAnswered, MessageReceived, HoldName, UpdateName,
-          ReleaseName, AskAboutName, WatchNames, TakeMore, EndView,
-          StartMessage, MessageRun, TakenBack, ServerStopped, Listening,
-          ProgramJudged, EndWaits, EndProgram, ConfirmUpdate, HostActors,
-          DrainActors, BatchRun, StopRun, ActorRequestReceived, ActorLinkEvent,
-          SaveOwnRecord, HandlersSeen, CallerCongested, StoreMessage, Subscribe,
-          Unsubscribe, BytesArrived, SlowCallAdvanced, FailureExplained> {
+    : std::variant<raft::Tick, LinkOpened, LinkClosed, ResponseReceived,
+                   HostOpened, HostClosed, MessageAnswered, MessageReceived,
+                   HoldName, UpdateName, ReleaseName, AskAboutName, WatchNames,
+                   TakeMore, EndView, StartMessage, MessageRun, TakenBack,
+                   ServerStopped, Listening, ProgramJudged, EndWaits,
+                   EndProgram, ConfirmUpdate, HostActors, DrainActors, BatchRun,
+                   StopRun, ActorRequestReceived, ActorLinkEvent, SaveOwnRecord,
+                   HandlersSeen, CallerCongested, StoreMessage, Subscribe,
+                   Unsubscribe, BytesArrived, SlowCallAdvanced,
+                   FailureExplained, ServersSeen> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEvent);
 };
 
 // --------------------------------------------------------------- effects
 
 // Passes a message to the server's thread. That thread runs messages one at a
-// time, in order, and begins none after the lease has expired (Mailbox).
+// time, in order, and begins none after the lease has expired, or while
+// CallerCongested applies to its connection (Mailbox).
 struct RunMessage {
   static constexpr std::string_view kName = "RunMessage";
   HeldId held;
@@ -194,6 +212,19 @@ struct TakeBack {
   HeldId held;
   bool operator==(const TakeBack&) const = default;
   RAREGISTRY_FIELDS(held)
+};
+// Polling costs less than an event for every step.
+struct InspectServers {
+  static constexpr std::string_view kName = "InspectServers";
+  std::vector<HeldId> servers;
+  RAREGISTRY_FIELDS(servers)
+};
+// A message for the operator, once for each step that hangs.
+struct ServerHangs {
+  static constexpr std::string_view kName = "ServerHangs";
+  HeldId held;
+  raft::Duration time;
+  RAREGISTRY_FIELDS(held, time)
 };
 // Asks the host for the address at which other programs can reach this one.
 // `link` is a working connection to a member.
@@ -249,14 +280,14 @@ struct ProgramEnded {
 
 // A SessionSeen precedes the effects that result from it.
 struct ProgramEffect
-    : std::variant<OpenLink, CloseLink, SendRequest, OpenHost, CloseHost,
-                   SendMessage, AnswerMessage, SessionSeen, NameHeld, NameLost,
-                   RequestCompleted, MessageDone, NameQueued, RunMessage,
-                   TakeBack, Listen, JudgeProgram, ViewResponse,
-                   RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
-                   ProgramEnded, ActorHostChanged, RunBatch, RunStop,
-                   SetActorLink, SendActorRequest, RecallBatch, InspectHandlers,
-                   ActorReport, SubscriptionChanged> {
+    : std::variant<
+          OpenLink, CloseLink, SendRequest, OpenHost, CloseHost, SendMessage,
+          AnswerMessage, SessionSeen, NameHeld, NameLost, RequestCompleted,
+          MessageDone, NameQueued, RunMessage, TakeBack, Listen, JudgeProgram,
+          ViewResponse, RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
+          ProgramEnded, ActorHostChanged, RunBatch, RunStop, SetActorLink,
+          SendActorRequest, RecallBatch, InspectHandlers, ActorReport,
+          SubscriptionChanged, CallerCongested, InspectServers, ServerHangs> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEffect);
 };
 using ProgramEffects = std::vector<ProgramEffect>;

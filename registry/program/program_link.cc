@@ -46,6 +46,8 @@ void ProgramLink::SetActorAdmission(ActorAdmission admission) {
 }
 
 void ProgramLink::OnRequest(const CallTicket& ticket, CallRequest&& request) {
+  // The caller's previous connection may have messages that are held back.
+  PassCongestion();
   if (!request.actor.has_value()) {
     return Do(MessageReceived{ticket, request.process, std::move(request.text),
                               request.timeout});
@@ -120,6 +122,7 @@ void ProgramLink::Perform(ProgramEffect* effect) {
     hosts_.Perform(std::move(*send));
   } else if (auto* answer = std::get_if<AnswerMessage>(effect)) {
     receiver_.Answer(answer->ticket, answer->outcome, std::move(answer->text));
+    PassCongestion();
   } else if (const auto* request = std::get_if<SendRequest>(effect)) {
     members_.Perform(*request);
   } else if (const auto* open = std::get_if<OpenLink>(effect)) {
@@ -158,6 +161,10 @@ void ProgramLink::OnTime(raft::Time now) {
   for (const auto& hosts : actor_hosts_) hosts->OnTime(now_);
   receiver_.OnTime(now);
   Do(raft::Tick{now});
+  PassCongestion();
+}
+
+void ProgramLink::PassCongestion() {
   for (const CallerCongested& change : receiver_.TakeCongestion()) Do(change);
 }
 

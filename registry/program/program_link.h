@@ -84,6 +84,7 @@ class ProgramLink : public TransportHandler {
   void Perform(ProgramEffect* effect);
   void OnRequest(const CallTicket& ticket, CallRequest&& request);
   void PassBytes(ConnectionId connection, std::string_view bytes);
+  void PassCongestion();
   void Flush();
   HostConnections& ConnectionsOf(ActorChannel channel);
 

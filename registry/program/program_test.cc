@@ -9,6 +9,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/base/types.h"
+#include "raregistry/registry/top/top.pb.h"
 #include "registry/client/trouble_text.h"
 #include "registry/wire/command_codec.h"
 
@@ -70,6 +71,10 @@ class ProgramTest : public testing::Test {
       if (no_sessions_) {
         response.body = Failure{Error::kNoSpace, std::string(kTooManySessions)};
       }
+    } else if (const auto* status =
+                   std::get_if<StatusRequest>(&send.request.body)) {
+      EXPECT_TRUE(report_.ParseFromString(status->caller_report));
+      response.body = StatusReply{};
     } else {
       response.body = ReadReply{
           .revision = Revision(9),
@@ -121,6 +126,7 @@ class ProgramTest : public testing::Test {
   bool no_sessions_ = false;  // the quota of the account is used up
   Error send_result_ = Error::kNotFound;
   int sends_ = 0;
+  top::CallerReport report_;  // the last one
   std::string address_ = "here:1";
   std::vector<std::string> hosts_;  // as the cluster was told
   Program program_{Options(), Time(0)};
@@ -347,6 +353,37 @@ TEST(ViewsTest, AResponseThatKeepsBreakingOffEndsOnlyAList) {
     EXPECT_FALSE(ends("no answer before the deadline"));
     EXPECT_EQ(ends(kResponseBreaks), once);
   }
+}
+
+TEST_F(ProgramTest, AHungServerIsReportedOnceAndKeepsItsName) {
+  ProgramOptions options = Options();
+  options.actors.reports = true;
+  program_ = Program(options, Time(0));
+  StartServer();
+  Receive(1);
+  Receive(2);
+  RunUntil(Millis(6'000));
+  ASSERT_EQ(Told<InspectServers>().back().servers, std::vector{kHeld});
+  Do(ServersSeen{{{kHeld, Time(1), {{ConnectionId(5), 2}}}}});
+  EXPECT_EQ(Told<AnswerMessage>().at(0).text, kHandlerHangs);
+  Do(EndWaits{});
+  Do(TakenBack{kHeld});
+  Do(ServersSeen{{{kHeld, Time(1)}}});
+  Receive(3);
+  EXPECT_EQ(Told<AnswerMessage>().at(1).text, kStopping);
+  RunUntil(Millis(20'000));
+  EXPECT_EQ(Told<ServerHangs>().size(), 1U);
+  EXPECT_TRUE(Told<NameLost>().empty());
+  EXPECT_EQ(report_.hung().at(0).key(), "k");
+  EXPECT_GE(report_.hung(0).micros(), 15'000'000U);
+}
+
+TEST_F(ProgramTest, AnIdleServerIsNotInspected) {
+  StartServer();
+  Receive(1);
+  Do(MessageRun{kHeld, {ConnectionId(5), 1}});
+  RunUntil(Millis(6'000));
+  EXPECT_TRUE(Told<InspectServers>().empty());
 }
 
 }  // namespace

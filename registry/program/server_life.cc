@@ -61,6 +61,7 @@ std::optional<ServerLife::Step> ServerLife::Begin(raft::Time now) {
   const std::optional<Action> action = Next(now);
   if (!action.has_value()) return std::nullopt;
   running_ = action;
+  running_since_ = now;
   Step step{.action = *action, .token = token_};
   switch (*action) {
     case Action::kStart:
@@ -98,6 +99,14 @@ void ServerLife::Finish() {
   if (running_ == Action::kMessage) mailbox_.End();
   if (running_ == Action::kDispose) disposed_ = true;
   running_.reset();
+}
+
+std::optional<ServerLife::Hang> ServerLife::Inspect(raft::Time now) {
+  if (!running_.has_value() || now - running_since_ < options_.hung_after) {
+    return std::nullopt;
+  }
+  return Hang{running_since_,
+              mailbox_.TakeExpiring(now + kHungServerPoll + kHungServerPoll)};
 }
 
 raft::Time ServerLife::NextDeadline() const {

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "raft/base/types.h"
 #include "registry/calls/mailbox.h"
@@ -32,6 +33,9 @@ enum class StopCause : uint8_t {
   kStartFailed,
 };
 
+// How often a host must call ServerLife::Inspect while a step hangs.
+inline constexpr raft::Duration kHungServerPoll = raft::Millis(100);
+
 struct ServerLifeOptions {
   // An eager server starts when the name is won, and stops when the lease ends
   // by the local clock. Any other starts with its first message, and only
@@ -39,6 +43,7 @@ struct ServerLifeOptions {
   bool eager = false;
   // In a duplicate registry, an update changes the token of a name that stays.
   bool unique = true;
+  raft::Duration hung_after = raft::Millis(5'000);
 };
 
 // Uses no clock, thread or socket. A copy is independent of the original.
@@ -75,6 +80,14 @@ class ServerLife {
   // Before Finish: the host could not create the object, so no stop follows.
   void Abandon() { instance_.reset(); }
 
+  struct Hang {
+    raft::Time since;
+    std::vector<CallTicket> refused;
+  };
+  // If the current step has been running for long, this takes out the messages
+  // that are about to expire, so that their callers learn the cause in time.
+  std::optional<Hang> Inspect(raft::Time now);
+
   // When a step becomes due although nothing else happens.
   raft::Time NextDeadline() const;
   bool disposed() const { return disposed_; }
@@ -96,6 +109,7 @@ class ServerLife {
   std::optional<Instance> instance_;
   std::optional<StopCause> end_;
   std::optional<Action> running_;
+  raft::Time running_since_;
   bool replaces_ = false;
   bool disposed_ = false;
 };

@@ -113,5 +113,21 @@ TEST_F(ServerLifeTest, AnInstanceThatWasNotCreatedGetsNoStop) {
   Take(Action::kDispose);
 }
 
+TEST_F(ServerLifeTest, AHungStepGivesUpOnlyTheMessagesThatAreAboutToExpire) {
+  Hold({.eager = true});
+  ASSERT_TRUE(life_.Begin(now_).has_value());
+  life_.mailbox().Put({.ticket = {.id = 1}});
+  for (const uint64_t ms : {5'100, 6'000}) {
+    life_.mailbox().Put(
+        {.ticket = {.id = ms}, .deadline = now_ + raft::Millis(ms)});
+  }
+  EXPECT_FALSE(life_.Inspect(now_ + raft::Millis(4'999)).has_value());
+  const auto hang = life_.Inspect(now_ + raft::Millis(5'000));
+  ASSERT_TRUE(hang.has_value());
+  EXPECT_EQ(hang->since, now_);
+  EXPECT_EQ(hang->refused, (std::vector<CallTicket>{{.id = 5'100}}));
+  EXPECT_EQ(life_.mailbox().TakeAll().size(), 2U);
+}
+
 }  // namespace
 }  // namespace raregistry::registry

@@ -1,14 +1,24 @@
 #include "registry/program/servers.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "raft/base/check.h"
+#include "registry/program/server_life.h"
 
 namespace raregistry::registry {
+namespace {
 
-void Servers::Refuse(const CallTicket& ticket, ProgramEffects* effects) {
-  effects->push_back(
-      AnswerMessage{.ticket = ticket, .outcome = CallOutcome::kNoProcess});
+constexpr raft::Duration kServerInspection = raft::Millis(500);
+constexpr raft::Duration kHangReportInterval = raft::Millis(10'000);
+constexpr size_t kHangReportsMax = 32;  // per interval
+
+}  // namespace
+
+void Servers::Refuse(const CallTicket& ticket, bool stopping,
+                     ProgramEffects* effects) {
+  effects->push_back(AnswerMessage{ticket, CallOutcome::kNoProcess,
+                                   std::string(stopping ? kStopping : "")});
 }
 
 void Servers::TakeAllBack(HeldId held, const Server& server,
@@ -30,19 +40,21 @@ void Servers::OnQueued(HeldId held, ProgramEffects* effects) {
   TakeAllBack(held, found->second, effects);
 }
 
-void Servers::OnReceived(MessageReceived event, bool stands, raft::Time now,
+void Servers::OnReceived(MessageReceived event, bool stands,
                          ProgramEffects* effects) {
   const HeldId held(event.process.local % kSecondProcess);
   const auto found = servers_.find(held);
-  if (found == servers_.end() || found->second.stopped || !stands ||
-      event.process.session != session_) {
-    return Refuse(event.ticket, effects);
+  const bool known =
+      found != servers_.end() && event.process.session == session_;
+  if (!known || found->second.stopped || !stands) {
+    return Refuse(event.ticket, known && found->second.stopped, effects);
   }
   ++found->second.handed_over;
+  Watch(held, &found->second);
   effects->push_back(
-      RunMessage{held, event.ticket, std::move(event.text), now,
+      RunMessage{held, event.ticket, std::move(event.text), now_,
                  event.timeout > raft::Duration() && event.timeout <= kTtlMax
-                     ? now + event.timeout
+                     ? now_ + event.timeout
                      : raft::Time::Never()});
 }
 
@@ -51,6 +63,7 @@ void Servers::Stop(HeldId held, ProgramEffects* effects) {
   if (found == servers_.end()) return;
   if (!std::exchange(found->second.stopped, true)) {
     TakeAllBack(held, found->second, effects);
+    Watch(held, &found->second);
   }
   EraseIfOver(held);
 }
@@ -76,6 +89,8 @@ bool Servers::EraseIfOver(HeldId held) {
   if (!server.destroyed) return false;
   const bool released = server.released;
   servers_.erase(found);
+  watched_.erase(held);
+  hung_.erase(held);
   return released;
 }
 
@@ -94,7 +109,9 @@ bool Servers::OnTakenBack(const TakenBack& event, ProgramEffects* effects) {
   CHECK(found != servers_.end());
   CHECK_GE(found->second.handed_over, event.messages.size());
   found->second.handed_over -= event.messages.size();
-  for (const CallTicket& ticket : event.messages) Refuse(ticket, effects);
+  for (const CallTicket& ticket : event.messages) {
+    Refuse(ticket, found->second.stopped, effects);
+  }
   return EraseIfOver(event.held);
 }
 
@@ -112,6 +129,63 @@ size_t Servers::running() const {
   return sum;
 }
 
-void Servers::Add(HeldId held) { servers_[held]; }
+void Servers::Add(const HoldName& hold) {
+  servers_.try_emplace(hold.held, Server{hold.registry, hold.key});
+}
+
+void Servers::Watch(HeldId held, Server* server) {
+  if (std::exchange(server->watched, true)) return;
+  watched_.insert(held);
+  inspect_at_ = std::min(inspect_at_, now_ + kServerInspection);
+}
+
+void Servers::OnTick(raft::Time now, ProgramEffects* effects) {
+  now_ = now;
+  if (now_ < inspect_at_) return;
+  std::erase_if(watched_, [this](HeldId held) {
+    Server& server = servers_.at(held);
+    server.watched =
+        server.handed_over > 0 || server.stopped || hung_.contains(held);
+    return !server.watched;
+  });
+  inspect_at_ = raft::Time::Never();
+  if (watched_.empty()) return;
+  inspect_at_ = now_ + kServerInspection;
+  effects->push_back(InspectServers{{watched_.begin(), watched_.end()}});
+}
+
+// The step that hangs has yet to end, so no refusal here releases a name.
+void Servers::OnSeen(const ServersSeen& seen, ProgramEffects* effects) {
+  const std::map<HeldId, Hang> before = std::exchange(hung_, {});
+  for (const auto& [held, since, refused] : seen.hung) {
+    const auto found = servers_.find(held);
+    if (found == servers_.end()) continue;
+    Server& server = found->second;
+    CHECK_GE(server.handed_over, refused.size());
+    server.handed_over -= refused.size();
+    for (const CallTicket& ticket : refused) {
+      effects->push_back(AnswerMessage{ticket, CallOutcome::kFull,
+                                       std::string(kHandlerHangs)});
+    }
+    const auto earlier = before.find(held);
+    bool reported = earlier != before.end() && earlier->second.reported &&
+                    earlier->second.since == since;
+    if (!reported && MayReport()) {
+      reported = true;
+      effects->push_back(ServerHangs{held, now_ - since});
+    }
+    hung_[held] = {server.registry, server.key, since, reported};
+    inspect_at_ = now_ + kHungServerPoll;
+  }
+}
+
+// A report beyond the limit is postponed, not omitted.
+bool Servers::MayReport() {
+  if (reports_reset_at_ <= now_) {
+    reports_reset_at_ = now_ + kHangReportInterval;
+    reports_ = 0;
+  }
+  return ++reports_ <= kHangReportsMax;
+}
 
 }  // namespace raregistry::registry

@@ -38,7 +38,7 @@ std::optional<top::CallerReport> CallerReports::Parse(
     const std::string& bytes) {
   top::CallerReport report;
   if (bytes.size() > kCallerReportBytesMax || !report.ParseFromString(bytes) ||
-      report.failing_size() > kCallerTargetsMax) {
+      std::max(report.failing_size(), report.hung_size()) > kCallerTargetsMax) {
     return std::nullopt;
   }
   return report;
@@ -51,6 +51,13 @@ void CallerReports::Attribute(const Node& node, ConnectionId client,
     if (!node.Allows(client, {Right::kCall, calls.registry(),
                               KeyRange::OfKey(calls.key())})) {
       calls = DenialOf(calls, node.state());
+    }
+  }
+  for (top::HungServer& hung : *report->mutable_hung()) {
+    if (!node.Allows(client, {Right::kWrite, hung.registry(),
+                              KeyRange::OfKey(hung.key())})) {
+      hung.clear_registry();
+      hung.clear_key();
     }
   }
   report->set_name(

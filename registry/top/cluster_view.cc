@@ -120,7 +120,8 @@ void ClusterView::Rank() {
                       !report.failing().empty(), report.troubled(),
                       Rate(report.calls_per_second()));
   });
-  failures = MergeFailures(reports, hosts);
+  callers = NewestCallerReports(reports);
+  failures = MergeFailures(callers, hosts);
   std::ranges::stable_sort(keys, std::greater(), [](const KeyView& one) {
     const top::KeyLoad& delays =
         IsHarmlessJob(one) ? top::KeyLoad::default_instance() : *one.key;

@@ -81,6 +81,7 @@ struct ClusterView {
   std::set<std::string> hostless;  // Actor types that are in demand.
   std::vector<KeyView> keys;
   std::vector<ClientView> clients;
+  std::vector<const top::CallerReport*> callers;
   std::vector<FailureView> failures;
   const NodeView* newest = nullptr;  // Has applied the most, and has a report.
   RequestRates requests;

@@ -12,7 +12,7 @@ using enum Condition;
 using enum Severity;
 
 constexpr std::string_view kOnlyHostsKnow =
-    "Only actor hosts measure this, and the rules cover the nodes' metrics.";
+    "Only the programs measure this, and the rules cover the nodes' metrics.";
 constexpr std::string_view kNoProgramMetrics =
     "The metrics do not distinguish programs.";
 constexpr std::string_view kNeedsNoAction = "A notice needs no action.";
@@ -75,8 +75,8 @@ constexpr ConditionSpec kRows[] = {
      "Start or restart the type's hosts. If the type is retired, stop its "
      "callers, and use `registryctl messages discard`."},
     {kHungHandler, "hung_handler", kWarning, 30, "", kOnlyHostsKnow,
-     "Restart the host. `registryctl unregister TYPE KEY --force` frees the "
-     "key, but not the thread."},
+     "Kill and restart the program. `registryctl unregister REGISTRY KEY "
+     "--force` frees the name, but not the thread."},
     {kSlowHandler, "slow_handler", kWarning, 30, "", kOnlyHostsKnow,
      "Fix the method, or the service that it waits for. If work waits for "
      "threads, add hosts."},

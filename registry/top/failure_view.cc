@@ -48,9 +48,8 @@ FailureView ViewOfFailure(const top::FailingCalls& calls,
 
 }  // namespace
 
-std::vector<FailureView> MergeFailures(
-    const std::vector<const top::NodeReport*>& nodes,
-    const std::vector<const top::Host*>& hosts) {
+std::vector<const top::CallerReport*> NewestCallerReports(
+    const std::vector<const top::NodeReport*>& nodes) {
   // With the account in the key, nobody can revoke another account's report.
   std::map<std::pair<std::string, uint64_t>, const top::CallerReport*> newest;
   for (const top::NodeReport* node : nodes) {
@@ -61,8 +60,17 @@ std::vector<FailureView> MergeFailures(
       }
     }
   }
+  std::vector<const top::CallerReport*> callers;
+  callers.reserve(newest.size());
+  for (const auto& [id, caller] : newest) callers.push_back(caller);
+  return callers;
+}
+
+std::vector<FailureView> MergeFailures(
+    const std::vector<const top::CallerReport*>& callers,
+    const std::vector<const top::Host*>& hosts) {
   std::vector<FailureView> failures;
-  for (const auto& [id, caller] : newest) {
+  for (const top::CallerReport* caller : callers) {
     for (const top::FailingCalls& calls : caller->failing()) {
       failures.push_back(ViewOfFailure(calls, caller, nullptr));
     }

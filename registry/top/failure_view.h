@@ -22,9 +22,12 @@ struct FailureView {
   uint64_t rate = 0;  // Failures per second, at least 1.
 };
 
-// Uses the newest report of each caller. Returns the highest rates first.
+// Returns the newest report of each program.
+std::vector<const top::CallerReport*> NewestCallerReports(
+    const std::vector<const top::NodeReport*>& nodes);
+// Returns the highest rates first.
 std::vector<FailureView> MergeFailures(
-    const std::vector<const top::NodeReport*>& nodes,
+    const std::vector<const top::CallerReport*>& callers,
     const std::vector<const top::Host*>& hosts);
 
 bool HasError(const top::FailingCalls& calls, Error error);

@@ -113,6 +113,19 @@ void CheckHandlers(const ClusterView& view, Findings* found) {
   }
 }
 
+void CheckServers(const ClusterView& view, Findings* found) {
+  for (const top::CallerReport* program : view.callers) {
+    for (const top::HungServer& hung : program->hung()) {
+      const std::string name =
+          hung.registry().empty() ? "" : hung.registry() + "/" + hung.key();
+      found->Add(Condition::kHungHandler, "The handler of ",
+                 view.Named("the server ", name, "a server"),
+                 view.Named(" in ", program->name()), " has not returned for ",
+                 TopTimeText(hung.micros()));
+    }
+  }
+}
+
 void CheckHost(const ClusterView& view, const top::Host& host,
                Findings* found) {
   const top::HostReport& report = host.report();
@@ -233,6 +246,7 @@ void CheckHosts(const ClusterView& view, Findings* found) {
                ", which has no live host");
   }
   CheckHandlers(view, found);
+  CheckServers(view, found);
   for (const top::Host* host : view.hosts) CheckHost(view, *host, found);
   // A denied program must not hide the error that the others get.
   const auto group = [](const FailureView& one) {

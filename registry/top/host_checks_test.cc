@@ -167,5 +167,17 @@ TEST_F(HostChecksTest, HostlessTypesAreReadableByBothReleases) {
   Expect(warnings);
 }
 
+TEST_F(HostChecksTest, AHungServerIsNamedWithItsProgram) {
+  top::CallerReport* program = reports[0].add_callers();
+  program->set_name("cron@h2");
+  top::HungServer* hung = program->add_hung();
+  hung->set_registry("jobs");
+  hung->set_key("boss");
+  hung->set_micros(7'000'000);
+  Expect(
+      "hung_handler: The handler of the server jobs/boss in cron@h2 has not "
+      "returned for 7.0 s.");
+}
+
 }  // namespace
 }  // namespace raregistry::registry

@@ -291,6 +291,9 @@ void HostReports::Redact(const StateMachine& state, top::NodeReport* out) {
       top::FailingCalls& added = *figures.add_failing() = FiguresOf(calls);
       added.set_registry(PlaceholderOf(state, calls.registry()));
     }
+    for (const top::HungServer& hung : caller.hung()) {
+      figures.add_hung()->set_micros(hung.micros());
+    }
     caller = std::move(figures);
   }
 }

@@ -196,6 +196,7 @@ TEST_F(NodeMeterTest, KeepsACallersReportButOnlyAPermittedCallersText) {
   calls->set_registry("accounts");
   calls->set_key("a17");
   calls->set_error_text("secret");
+  report.add_hung()->set_registry("accounts");
   const StatusRequest request{.caller_report = report.SerializeAsString()};
   world->Ask<StatusReply>(admin, request);
   Outsider* guest = ConnectWith(Right::kRead, 'r');
@@ -204,6 +205,8 @@ TEST_F(NodeMeterTest, KeepsACallersReportButOnlyAPermittedCallersText) {
   ASSERT_EQ(callers.size(), 2);
   EXPECT_EQ(callers[0].name(), "bank@h1");
   EXPECT_EQ(callers[0].failing().at(0).error_text(), "secret");
+  EXPECT_EQ(callers[0].hung().at(0).registry(), "accounts");
+  EXPECT_EQ(callers[1].hung().at(0).registry(), "");
   EXPECT_EQ(callers[1].account(), "rrr");
   EXPECT_EQ(callers[1].failing().at(0).registry(), "accounts");
   EXPECT_EQ(callers[1].failing(0).error_text(), "");

@@ -25,7 +25,8 @@ void CheckCallerReport(const std::string& bytes) {
   top::NodeReport out;
   reports.AddTo(raft::Time(), &out);
   CHECK(out.ByteSizeLong() < 4096);
-  for (const FailureView& one : MergeFailures({&out}, {})) {
+  for (const FailureView& one :
+       MergeFailures(NewestCallerReports({&out}), {})) {
     CHECK(one.rate > 0 && !ErrorNameOf(*one.calls).empty());
   }
   // Only numbers remain, which take fewer than 40 bytes in each message.

@@ -56,6 +56,15 @@ void DrawSlowCalls(Greed greed, Draws* draws, WorkloadSpec* spec) {
   }
 }
 
+// The host is merely busy, and the modest program keeps making one slow call.
+void DrawBusyHost(Draws* draws, WorkloadSpec* spec) {
+  spec->Set("threads", DrawOption(draws, 2, 4)).Set("waits", 1);
+  spec->Set("processes", DrawOption(draws, 25, 40)).Set("keys", 1);
+  spec->Set("calls", 1'000).Set("work_ms", 20).Set("timeout_ms", 5'000);
+  spec->Set("modest_calls", 1).Set("modest_keys", 1);
+  spec->Set("modest_work_us", 400'000).Set("modest_timeout_ms", 3'000);
+}
+
 }  // namespace
 
 Scenario DrawNeighbors(const SeedOptions& options) {
@@ -77,9 +86,13 @@ Scenario DrawNeighbors(const SeedOptions& options) {
   spec.Set("modest_keys", draw(1, 5));
   const auto greed = static_cast<Greed>(options.seed % 10);
   const uint32_t quota = draw(60, 100);
+  const bool busy =
+      greed == Greed::kManyProcesses && options.seed / 10 % 3 == 1;
   if (greed == Greed::kSubscriptions) {
     spec.Set("calls", 20).Set("subscriptions", spec.Get("keys"));
     spec.Set("bytes", draw(10'000, 60'000));
+  } else if (busy) {
+    DrawBusyHost(&draws, &spec);
   } else if (greed < Greed::kSaves) {
     DrawSlowCalls(greed, &draws, &spec);
   } else if (greed < Greed::kRequests) {
@@ -103,7 +116,9 @@ Scenario DrawNeighbors(const SeedOptions& options) {
       (greed != Greed::kDeniedRequests || draws.Chance(500'000))) {
     scenario.config.bounds.node.requests_per_second = quota;
   }
-  spec.Set("modest_timeout_ms", draw(500, 1'500) + 6 * spec.Get("work_ms"));
+  if (!busy) {
+    spec.Set("modest_timeout_ms", draw(500, 1'500) + 6 * spec.Get("work_ms"));
+  }
   spec.Set("transfers", options.seed / 10 % 2 == 1 &&
                             scenario.config.nodes > 1 &&
                             options.profile != Profile::kHealthy);

@@ -48,7 +48,7 @@ class WalCorruption : public ::testing::Test {
     return absl::StrCat(kDataDir, "/wal/",
                         raft::storage::SegmentName(sequence));
   }
-  static std::string Spare() { return absl::StrCat(kDataDir, "/wal/spare"); }
+  static std::string Spare() { return absl::StrCat(kDataDir, "/wal/spare2"); }
   static std::string Reserve() {
     return absl::StrCat(kDataDir, "/wal/reserve");
   }

@@ -158,7 +158,7 @@ TEST(WalCrash, OpenWithoutAnyRoom) {
   Survivor node(3, {.seed = 3}, TinySegments());
   ASSERT_EQ(node.Boot(10), "");
   node.Kill();
-  for (const char* held : {"/wal/spare", "/wal/reserve"}) {
+  for (const char* held : {"/wal/spare2", "/wal/reserve"}) {
     ASSERT_TRUE(node.disk().Remove(absl::StrCat(kDataDir, held)).ok());
   }
   node.disk().options().capacity = 1;

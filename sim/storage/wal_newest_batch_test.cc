@@ -212,19 +212,62 @@ TEST_F(NewestBatch, APowerCutDuringACleanStopLosesNothing) {
   }
 }
 
+// A downgrade to 1.6 creates its own spare, writes zeros to it, and ignores a
+// failed sync. The disk is full at the next upgrade.
 TEST_F(NewestBatch, IsNeverWrittenToASpareThatRelease16FailedToZero) {
+  for (const bool ran_this_release : {true, false}) {
+    Write({Vote()});
+    const uint64_t size = disk_.Peek("data/n1/wal/spare2")->size();
+    if (!ran_this_release) {
+      ASSERT_TRUE(disk_.Remove("data/n1/wal/spare2").ok());
+    }
+    const auto spare =
+        disk_.Open("data/n1/wal/spare", raft::storage::OpenMode::kCreate);
+    ASSERT_TRUE((*spare)->Preallocate(size).ok());
+    ASSERT_TRUE((*spare)->Sync().ok());
+    ASSERT_TRUE(disk_.SyncDir("data/n1/wal").ok());
+    ASSERT_TRUE((*spare)->Write(1024, std::string(4096, '\0')).ok());
+    disk_.FailLater({OperationClass::kSync});
+    ASSERT_FALSE((*spare)->Sync().ok());
+    disk_.Kill();
+    disk_.set_capacity(disk_.bytes_used());
+    storage_ = std::move(Start(&disk_).value().storage);
+    EXPECT_EQ(disk_.Peek("data/n1/wal/spare"), std::nullopt);
+    ASSERT_TRUE(storage_->Append({Command("some bytes")}).ok());
+    disk_.Crash(0);
+    EXPECT_EQ(Start(&disk_).value().recovered.log.size(), 1U);
+  }
+}
+
+// Space that the node frees would go to whoever has filled the disk.
+TEST_F(NewestBatch, ARestartKeepsTheReservedSpace) {
   Write({Vote()});
-  const auto spare =
-      disk_.Open("data/n1/wal/spare", raft::storage::OpenMode::kReadWrite);
-  ASSERT_TRUE((*spare)->Write(1024, std::string(4096, '\0')).ok());
-  disk_.FailLater({OperationClass::kSync});
-  ASSERT_FALSE((*spare)->Sync().ok());
+  const size_t size = disk_.Peek("data/n1/wal/spare2")->size();
   disk_.Kill();
-  disk_.set_capacity(disk_.bytes_used());
+  disk_.set_capacity(1);
   storage_ = std::move(Start(&disk_).value().storage);
-  ASSERT_TRUE(storage_->Append({Command("some bytes")}).ok());
-  disk_.Crash(0);
-  EXPECT_EQ(Start(&disk_).value().recovered.log.size(), 1U);
+  EXPECT_EQ(disk_.Peek("data/n1/wal/000000000003.wal")->size(), size);
+  EXPECT_NE(disk_.Peek("data/n1/wal/reserve"), std::nullopt);
+}
+
+// A node can be killed before it has removed a file whose sync has failed.
+TEST_F(NewestBatch, ASpareGetsItsNameOnlyAfterItsSync) {
+  Write({Vote()});
+  disk_.Kill();
+  int syncs = 0;
+  bool named = false;
+  disk_.set_hook([&](const FileOperation& operation) {
+    if (operation.kind == FileOperation::Kind::kSync) {
+      ++syncs;
+      named |= operation.path.ends_with("spare2");
+    }
+    return absl::OkStatus();
+  });
+  ASSERT_TRUE(Start(&disk_).ok());
+  disk_.set_hook(nullptr);
+  EXPECT_GE(syncs, 2);
+  EXPECT_FALSE(named);
+  EXPECT_NE(disk_.Peek("data/n1/wal/spare2"), std::nullopt);
 }
 
 }  // namespace

@@ -71,6 +71,7 @@ class NeighborsWorkload : public ProgramWorkload {
                              .writes = spec.Get("writes"),
                              .reads = spec.Get("reads"),
                              .keys = spec.Get("keys"),
+                             .waits = spec.Has("waits"),
                              .handler_us = kMillisecond * spec.Get("work_ms"),
                              .bytes = spec.Get("bytes"),
                              .subscriptions = spec.Get("subscriptions"),
@@ -353,6 +354,7 @@ const bool kNeighborsWorkload = RegisterWorkload(
                 {"reads", 0, 10'000},
                 {"subscriptions", 0, 1'000},
                 {"keys", 1, 100'000},  // of each process
+                {"waits"},             // for a response, once each key is busy
                 {"bytes", 0, 60'000},  // of each request but a read
                 {"timeout_ms", 5'000, 10'000},
                 {"revoked"},  // it loses all permissions once it has names

@@ -206,6 +206,17 @@ ProgramCost StopServer(Scene* scene) {
   });
 }
 
+// The server is reported as hung, and then recovers.
+ProgramCost SeeHungServer(Scene* scene) {
+  const auto name =
+      Hold(scene, scene->own, scene->world.NewKey(), {.serves = true});
+  const registry::ServersSeen hung{{{name.held, scene->world.now(), true, {}}}};
+  return scene->Measure([&] {
+    scene->own->Do(hung);
+    scene->own->Do(registry::ServersSeen());
+  });
+}
+
 ProgramCost HostNewType(Scene* scene) {
   const std::string type = "type" + std::to_string(scene->world.NewId());
   uint64_t host = 0;
@@ -312,6 +323,7 @@ auto RunOf(const registry::StartMessage&) { return CallNewServer; }
 auto RunOf(const registry::MessageRun&) { return Serve; }
 auto RunOf(const registry::TakenBack&) { return StopServer; }
 auto RunOf(const registry::ServerStopped&) { return StopServer; }
+auto RunOf(const registry::ServersSeen&) { return SeeHungServer; }
 auto RunOf(const registry::Listening&) { return Reconnect; }
 auto RunOf(const registry::ProgramJudged&) { return HoldTakenName; }
 auto RunOf(const registry::EndWaits&) { return EndAllWaits; }

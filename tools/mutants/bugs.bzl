@@ -368,6 +368,7 @@ BUGS = [
     _bug("names/served_rival_ignored", "//registry/recovery:rival_check.cc",
          "backup_complete held_when_told one_believer one_restore tokens_rise"),
     _bug("names/sessions_survive_recovery", "//registry/recovery:survivor.cc", "leases_end"),
+    _bug("names/replies_pile_up", "//registry/program:program_actors.cc", "replies_bounded"),
     _bug("names/silent_program_never_left", "//registry/calls:calls_routes.cc", "serves"),
     _bug("names/slow_reader_misses_news", "//registry/program:views.cc", "view_is_true"),
     _bug("names/taken_for_arrived_when_sent", "//registry/calls:calls_end.cc", "brings_out"),
@@ -586,6 +587,8 @@ BUGS = [
 
     # A modest program beside a greedy one.
     _bug("neighbors/host_pays_for_callers", "//registry/node:actor_work.cc",
+         "neighbor_keeps_calls"),
+    _bug("neighbors/slow_call_pays_on_a_busy_host", "//registry/actors:thread_shares.cc",
          "neighbor_keeps_calls"),
     _bug("neighbors/turns_in_arrival_order",
          {"": "//registry/actors:batches.cc", "-queues": "//registry/actors:call_queues.cc"},

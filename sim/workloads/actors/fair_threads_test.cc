@@ -227,5 +227,49 @@ TEST_F(FairThreadsTest, AFloodOfLightKeysDoesNotStarveAHeavyKey) {
   EXPECT_GE(Serve({heavy, flood})[0], 95);
 }
 
+// The slow calls begin while the host is overloaded, and its queue is gone soon
+// afterward.
+TEST_F(FairThreadsTest, ABusyHostServesSlowCallsAboutAsSoonAsOthers) {
+  struct Load {
+    int quick_callers, slow_callers, slow_ms;
+  };
+  for (const Load load : {Load{64, 1, 1'500}, Load{256, 1, 400},
+                          Load{256, 1, 4'000}, Load{64, 12, 1'500}}) {
+    SCOPED_TRACE(testing::Message()
+                 << load.quick_callers << " beside " << load.slow_callers);
+    Fleet fleet;
+    fleet.AddHost({});
+    for (int key = 1'000; key < 1'100; ++key) {
+      fleet.Start({.key = key, .took_ms = 200, .timeout_ms = 500});
+    }
+    const size_t burst = fleet.calls().size();
+    std::vector<size_t> last(load.quick_callers + load.slow_callers, 0);
+    for (int ms = 0; ms < 16'000; ++ms, fleet.Run(1)) {
+      for (int key = 0; key < std::ssize(last); ++key) {
+        if (last[key] != 0 && fleet.calls()[last[key]].end == raft::Time()) {
+          continue;
+        }
+        last[key] = fleet.calls().size();
+        fleet.Start({.key = key,
+                     .took_ms = key < load.slow_callers ? load.slow_ms : 20});
+      }
+    }
+    const raft::Time recovered = fleet.calls()[0].end + raft::Millis(7'000);
+    const int round_ms =
+        load.quick_callers * 20 / (Fleet::kThreads - load.slow_callers);
+    int slow_calls = 0;
+    for (size_t id = burst; id < fleet.calls().size(); ++id) {
+      const Fleet::Call& call = fleet.calls()[id];
+      const raft::Time began = raft::Time(call.deadline.micros() - 5'000'000);
+      if (began < recovered || call.end == raft::Time()) continue;
+      slow_calls += call.took_ms == load.slow_ms ? 1 : 0;
+      ASSERT_EQ(call.done.error, registry::Error::kOk) << call.done.text;
+      ASSERT_LE((call.end - began).value() / 1'000,
+                call.took_ms + 2 * round_ms + 100);
+    }
+    EXPECT_GE(slow_calls, load.slow_callers);
+  }
+}
+
 }  // namespace
 }  // namespace raregistry::sim

@@ -26,6 +26,7 @@ registry::CallsOptions SmallBounds(Draws* draws) {
   bounds.routes_max = static_cast<size_t>(draws->Between(1, 2));
   bounds.followed_max = static_cast<size_t>(draws->Between(1, 2));
   bounds.idle = raft::Millis(draws->Between(300, 2'000));
+  if (draws->Chance(500'000)) bounds.congested_bytes = 1;
   return bounds;
 }
 
@@ -84,10 +85,10 @@ void NameClient::Begin() {
   reconnect_ = options.attempt_timeout + options.dial_timeout.value() +
                options.backoff_max.value();
   began_after_format_ = !ledger_->CanJudge("view_goes_on");
+  const registry::CallsOptions bounds =
+      options_.small ? SmallBounds(&draws) : registry::CallsOptions();
   self_.Begin(
-      registry::ProgramOptions{options, options_.small
-                                            ? SmallBounds(&draws)
-                                            : registry::CallsOptions()},
+      registry::ProgramOptions{options, bounds},
       [this](registry::ProgramEffect effect) { OnTold(std::move(effect)); });
   if (!options_.own_calls || (options.seed >> 20) % 2 == 0) {
     self_->KeepOwnCallsOnSocket();
@@ -102,6 +103,9 @@ void NameClient::Begin() {
   serving_ = std::make_unique<SimulatedServers>(seed_, process_, self_.life(),
                                                 scheduler_, rules_, tell,
                                                 /*quick=*/options_.race);
+  serving_->CheckRepliesWith([this, bounds](registry::ConnectionId caller) {
+    return self_->receiver().UnsentTo(caller) > bounds.congested_bytes;
+  });
   watching_ = std::make_unique<SimulatedViews>(
       ledger_, tell,
       [this](std::string_view checker, const std::string& text) {
@@ -253,6 +257,11 @@ void NameClient::OnTold(registry::ProgramEffect effect) {
     serving_->OnRunMessage(std::move(*run));
   } else if (const auto* back = std::get_if<registry::TakeBack>(&effect)) {
     serving_->OnTakeBack(back->held);
+  } else if (const auto* change =
+                 std::get_if<registry::CallerCongested>(&effect)) {
+    serving_->OnCongestion(*change);
+  } else if (const auto* ask = std::get_if<registry::InspectServers>(&effect)) {
+    serving_->OnInspect(*ask, self_.now());
   } else if (std::holds_alternative<registry::Listen>(effect)) {
     self_->Do(registry::Listening{.address = HostAddress(process_)});
   } else if (const auto* judge = std::get_if<registry::JudgeProgram>(&effect)) {

@@ -75,7 +75,8 @@ void SimulatedServers::Add(HeldId held, const std::string& key) {
   // Half of all worlds have only servers without callbacks.
   const bool eager = seed_ % 2 == 1 && kind.Chance(500'000);
   servers_[held] = {.key = key,
-                    .life = registry::ServerLife({.eager = eager}),
+                    .life = registry::ServerLife(
+                        {.eager = eager, .hung_after = raft::Millis(200)}),
                     .eager = eager,
                     .later = draws.Chance(300'000)};
 }
@@ -96,6 +97,27 @@ void SimulatedServers::OnTakeBack(HeldId held) {
     taken.messages.push_back(item.ticket);
   }
   tell_(std::move(taken));
+}
+
+void SimulatedServers::OnCongestion(registry::CallerCongested change) {
+  if (change.congested) {
+    congested_.insert(change.connection);
+  } else {
+    congested_.erase(change.connection);
+  }
+}
+
+void SimulatedServers::OnInspect(const registry::InspectServers& inspect,
+                                 raft::Time now) {
+  registry::ServersSeen seen;
+  for (const HeldId held : inspect.servers) {
+    const auto found = servers_.find(held);
+    if (found == servers_.end()) continue;
+    if (auto hang = found->second.life.Inspect(now)) {
+      seen.hung.push_back({held, hang->since, std::move(hang->refused)});
+    }
+  }
+  tell_(std::move(seen));
 }
 
 void SimulatedServers::OnSession(const registry::SessionSeen& seen,
@@ -132,8 +154,16 @@ void SimulatedServers::RemoveAll() {
   }
 }
 
+std::optional<SimulatedServers::Step> SimulatedServers::NextStep(
+    Server* server) {
+  server->life.mailbox().HoldBack([this](registry::ConnectionId caller) {
+    return congested_.contains(caller);
+  });
+  return server->life.Begin(now_);
+}
+
 void SimulatedServers::Begin(HeldId held, Server* server) {
-  while (const std::optional<Step> step = server->life.Begin(now_)) {
+  while (const std::optional<Step> step = NextStep(server)) {
     rules_->servers().Begin({process_, life_, held.value()}, server->key,
                             *step);
     Run run{.held = held, .step = *step, .began_in = session_.session};
@@ -142,6 +172,8 @@ void SimulatedServers::Begin(HeldId held, Server* server) {
       tell_(registry::MessageRun{held, step->message.ticket, CallOutcome::kFull,
                                  ""});
     } else if (step->action == ServerAction::kMessage) {
+      rules_->CheckReplies(is_over_limit_(step->message.ticket.connection),
+                           step->message.text);
       run.reply = rules_->Begin(step->message.text, process_, step->token);
       const uint64_t number = ++last_run_;
       Schedule(std::move(run), number,

@@ -8,7 +8,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "registry/program/program_io.h"
@@ -50,6 +53,13 @@ class SimulatedServers {
   void OnQueued(registry::HeldId held);
   void OnRunMessage(registry::RunMessage message);
   void OnTakeBack(registry::HeldId held);
+  void OnCongestion(registry::CallerCongested change);
+  void OnInspect(const registry::InspectServers& inspect, raft::Time now);
+  // `is_over_limit` says whether too many replies wait for a connection.
+  void CheckRepliesWith(
+      std::function<bool(registry::ConnectionId)> is_over_limit) {
+    is_over_limit_ = std::move(is_over_limit);
+  }
   void OnDone(const registry::MessageDone& done);
   // The scheduler's event: a step is over.
   void OnOver(uint64_t run) { over_.push_back(run); }
@@ -86,6 +96,7 @@ class SimulatedServers {
     raft::Time deadline;
   };
 
+  std::optional<Step> NextStep(Server* server);
   void Begin(registry::HeldId held, Server* server);
   void Schedule(Run run, uint64_t number, Draws draws);
   void Finish(const Run& run);
@@ -97,6 +108,8 @@ class SimulatedServers {
   CallRules* const rules_;
   const std::function<void(registry::ProgramEvent)> tell_;
   const bool quick_;
+  std::function<bool(registry::ConnectionId)> is_over_limit_;
+  std::set<registry::ConnectionId> congested_;
   raft::Time now_;
   registry::SessionSeen session_;
   std::map<registry::HeldId, Server> servers_;

@@ -1,6 +1,6 @@
 // LoadingNeighbor is the modest program, or a process of the greedy one. It
 // takes a name and a lock, and then sends calls, writes and reads at fixed
-// rates, whatever the responses are.
+// rates. Unless it `waits`, it does so whatever the responses are.
 #ifndef RAREGISTRY_SIM_WORKLOADS_NEIGHBORS_LOADING_NEIGHBOR_H_
 #define RAREGISTRY_SIM_WORKLOADS_NEIGHBORS_LOADING_NEIGHBOR_H_
 
@@ -40,6 +40,7 @@ struct NeighborLoad {
   uint32_t writes = 0;
   uint32_t reads = 0;
   uint32_t keys = 1;  // of each process
+  bool waits = false;  // It has at most one call in flight for each key.
   const char* method = "work";
   int64_t handler_us = 0;  // on average
   size_t bytes = 0;
@@ -120,8 +121,11 @@ class LoadingNeighbor : public Neighbor {
     elapsed_us_ = static_cast<uint64_t>((now - *since_).value());
     for (const Kind kind : {kCalls, kWrites, kReads}) {
       NeighborTraffic& one = traffic_[kind];
-      while (one.sent <
-             elapsed_us_ * one.per_second / load_.processes / kSecond) {
+      uint64_t due = elapsed_us_ * one.per_second / load_.processes / kSecond;
+      if (load_.waits) {
+        due = std::min(due, one.succeeded + one.failed + load_.keys);
+      }
+      while (one.sent < due) {
         Send(kind, ++one.sent, now + load_.timeout);
       }
     }

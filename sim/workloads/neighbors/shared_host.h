@@ -121,7 +121,8 @@ class SharedHost : public Neighbor {
                              .durable = true,
                              .reads = {"get"},
                              .methods = {"get", "work", "other"},
-                             .delivery_threads = options_.delivery_threads});
+                             .delivery_threads = options_.delivery_threads,
+                             .threads = options_.threads});
     if (options_.drains_after.has_value()) {
       drain_at_ = self_.now() + *options_.drains_after;
     }

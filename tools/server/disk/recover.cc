@@ -174,7 +174,7 @@ void KeepFiles(const std::filesystem::path& from,
     for (const auto& file :
          std::filesystem::directory_iterator(from / directory)) {
       const std::string name = file.path().filename();
-      if (name == "spare" || name == "reserve") continue;  // zeros
+      if (name.starts_with("spare") || name == "reserve") continue;  // zeros
       if (name.ends_with(".tmp")) continue;                // never read
       if (name.ends_with(".old")) continue;                // the archive
       KeepFile(file.path(), to / directory / name, directory == "snapshots");
