@@ -192,6 +192,7 @@ void ProgramLink::PassBytes(ConnectionId connection, std::string_view bytes) {
   } else {
     for (const auto& hosts : actor_hosts_) hosts->OnBytes(connection, bytes);
     receiver_.OnBytes(connection, bytes);
+    PassCongestion();
   }
 }
 
