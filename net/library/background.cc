@@ -426,16 +426,18 @@ void Background::On(const registry::InspectServers& inspect) {
   for (const HeldId held : inspect.servers) {
     HostedServer* const server = FindServer(held);
     if (server == nullptr) continue;
-    if (auto hang = server->Inspect()) {
-      seen.hung.push_back({held, hang->since, std::move(hang->refused)});
+    if (auto step = server->Inspect()) {
+      seen.running.push_back(
+          {held, step->since, step->hangs, std::move(step->refused)});
     }
   }
   link_.Do(std::move(seen));
 }
 
 void Background::On(const registry::ServerHangs& hangs) {
-  if (const auto* server = FindServer(hangs.held))
+  if (const auto* server = FindServer(hangs.held)) {
     server->ReportHang(hangs.time);
+  }
 }
 
 absl::StatusOr<std::string> Background::ListenAt(const std::string& where) {

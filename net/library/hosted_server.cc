@@ -96,7 +96,7 @@ std::vector<registry::CallTicket> HostedServer::TakeBack() {
   return tickets;
 }
 
-std::optional<registry::ServerLife::Hang> HostedServer::Inspect() {
+std::optional<registry::ServerLife::Running> HostedServer::Inspect() {
   const std::lock_guard<std::mutex> lock(mutex_);
   return life_.Inspect(net::Now());
 }

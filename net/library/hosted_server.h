@@ -116,7 +116,7 @@ class HostedServer : public std::enable_shared_from_this<HostedServer> {
   void WakeForWork();
   // Removes the messages that have not begun, and returns them in order.
   std::vector<registry::CallTicket> TakeBack();
-  std::optional<registry::ServerLife::Hang> Inspect();
+  std::optional<registry::ServerLife::Running> Inspect();
   void ReportHang(raft::Duration time) const;
   // Stops the server permanently, after the current step.
   void End(registry::StopCause cause);

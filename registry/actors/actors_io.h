@@ -120,6 +120,7 @@ struct HostActors {
         f("methods", methods);
     if (delivery_threads > 0) f("delivery_threads", delivery_threads);
     if (without_node) f("without_node", without_node);
+    f("threads", threads);
   }
 };
 // May be repeated, also after the host has drained.

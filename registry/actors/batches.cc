@@ -165,6 +165,7 @@ std::vector<ActivationId> Batches::OnHandlersSeen(const HostedType& type,
       host.shares.NoteRunning(&found->second.claim);
     }
   }
+  host.shares.NoteInspected(now);
   host.blocking.clear();
   if (!seen.has_free_thread || host.running < batches_max) return {};
   for (const RunningHandler& one : seen.running) {
@@ -276,6 +277,9 @@ void Batches::OnTick(const HostedType& type, Env* env) {
   Host& host = hosts_.at(type.settings.host);
   host.surprised |= host.shares.OnTick(env->now, type.settings.threads);
   RecallMisjudged(type, env);
+  if (host.shares.NeedsInspection(env->now)) {
+    env->Emit(InspectHandlers{type.settings.host});
+  }
 }
 
 // A burst of slow calls to new keys looks quick until the first one ends. Its

@@ -46,7 +46,10 @@ void HostLoad::NoteRun(size_t method, const ActorResult& result) {
 raft::Duration HostLoad::FirstTime(size_t method, SessionId caller) const {
   const Method& one = methods_[method];
   const auto own = one.first_time_of.find(caller.value());
-  return own == one.first_time_of.end() ? one.first_time : own->second;
+  // A new caller whose quick calls were taken for slow ones could be refused
+  // again and again, so that the host would never learn better.
+  return own == one.first_time_of.end() ? std::min(one.first_time, kBatchTime)
+                                        : own->second;
 }
 
 void HostLoad::NoteFirstRun(size_t method, SessionId caller,

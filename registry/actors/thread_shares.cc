@@ -42,11 +42,17 @@ std::optional<raft::Duration> ActorTimes::Find(size_t method) const {
 
 bool ThreadShares::OnTick(raft::Time now, size_t threads) {
   if (slow_ > threads) strained_until_ = now + kStrainTime;
-  while (!overdue_.empty() && *overdue_.begin() <= now) {
-    overdue_.erase(overdue_.begin());
-    strained_until_ = now + kStrainTime;
+  // Under overload, one inspection a second is enough.
+  if (strained_until_ + raft::Millis(1'000) > now + kStrainTime) {
+    overdue_.erase(overdue_.begin(), overdue_.upper_bound(now));
   }
   return !std::exchange(strained_, now < strained_until_) && strained_;
+}
+
+void ThreadShares::NoteInspected(raft::Time now) {
+  if (!NeedsInspection(now)) return;
+  overdue_.erase(overdue_.begin(), overdue_.upper_bound(now));
+  strained_until_ = now + kStrainTime;
 }
 
 ThreadShares::Claim ThreadShares::NewClaim(const WaitingCall& call,
@@ -54,7 +60,8 @@ ThreadShares::Claim ThreadShares::NewClaim(const WaitingCall& call,
                                            PaidAt paid_at, size_t keys,
                                            size_t threads) const {
   const uint64_t small = BatchCost(kBatchTime);
-  const uint64_t average = total_weight_ / keys;
+  const uint64_t ahead = total_weight_ - (strained_ ? 0 : paying_weight_);
+  const uint64_t average = ahead / keys;
   uint64_t debt = std::max(paid_at.value(), share_) - share_;
   const bool forgiven = !strained_ && debt > small;
   if (forgiven) debt = small;
@@ -77,13 +84,21 @@ ThreadShares::Claim ThreadShares::NewClaim(const WaitingCall& call,
   const uint64_t as_key = counted * keys;
   const uint64_t as_caller =
       (own.weight + counted + heavy * own.keys) * callers;
-  const uint64_t as_last = total_weight_ + counted + repeated * keys;
+  const uint64_t as_last = ahead + counted + repeated * keys;
   const uint64_t tag = clock_ + std::min({as_key, as_caller, as_last});
-  // A wait that only pays a debt must not prolong the strain for ever.
-  return {tag,     call.caller,
-          weight,  share_,
-          counted, repeated > small ? raft::Time::Never() : call.overdue,
-          slow,    forgiven || (slow && !strained_)};
+  // The wait of a key that keeps making slow calls must not cause strain, which
+  // would only prolong that wait.
+  const bool pays = repeated > small;
+  return {.tag = tag,
+          .caller = call.caller,
+          .weight = weight,
+          .share = share_,
+          .counted = counted,
+          .overdue =
+              pays || (slow && forgiven) ? raft::Time::Never() : call.overdue,
+          .slow = slow && !pays,
+          .pays = pays,
+          .favored = forgiven || (slow && !strained_)};
 }
 
 void ThreadShares::Add(const Claim& claim) {
@@ -92,6 +107,7 @@ void ThreadShares::Add(const Claim& claim) {
   ++caller.keys;
   total_weight_ += claim.counted;
   if (claim.slow) ++slow_;
+  if (claim.pays) paying_weight_ += claim.counted;
   if (claim.overdue != raft::Time::Never()) overdue_.insert(claim.overdue);
 }
 
@@ -101,6 +117,7 @@ void ThreadShares::Remove(const Claim& claim) {
   total_weight_ -= claim.counted;
   if (--busy->second.keys == 0) callers_.erase(busy);
   if (claim.slow) --slow_;
+  if (claim.pays) paying_weight_ -= claim.counted;
   EraseOverdue(claim.overdue);
 }
 

@@ -66,10 +66,11 @@ class ThreadShares {
     SessionId caller = {};
     uint64_t weight = 0;  // microseconds of thread time
     uint64_t share = 0;   // share_ at its arrival
-    uint64_t counted =
-        0;  // less than `weight` if it counts as an average batch
+    // Less than `weight` if it counts as an average batch.
+    uint64_t counted = 0;
     raft::Time overdue = raft::Time::Never();  // see WaitingCall
-    bool slow = false;     // far slower than the average batch
+    bool slow = false;                         // it counts in slow_
+    bool pays = false;  // it waits far behind the others, because of its debt
     bool favored = false;  // under strain, its tag would be far higher
   };
   // The value of share_ at which a key has paid for its earlier batches.
@@ -77,6 +78,12 @@ class ThreadShares {
 
   // Returns whether the host has just become strained.
   bool OnTick(raft::Time now, size_t threads);
+  // A batch may be overdue although it has a thread. If this is true, the host
+  // calls NoteRunning for the running batches, and then NoteInspected.
+  bool NeedsInspection(raft::Time now) const {
+    return !overdue_.empty() && *overdue_.begin() <= now;
+  }
+  void NoteInspected(raft::Time now);
   bool IsOutdated(const Claim& claim) const {
     return claim.favored && strained_;
   }
@@ -107,8 +114,9 @@ class ThreadShares {
   uint64_t clock_ = 0;
   uint64_t share_ = 0;  // the thread time of a key that was always busy
   uint64_t total_weight_ = 0;
+  uint64_t paying_weight_ = 0;                     // a part of that
   absl::flat_hash_map<uint64_t, Caller> callers_;  // never iterated
-  size_t slow_ = 0;                                // claims
+  size_t slow_ = 0;  // claims that are far slower than the average
   absl::btree_multiset<raft::Time> overdue_;       // of the claims
   raft::Time strained_until_;
   bool strained_ = false;

@@ -4,6 +4,7 @@
 
 #include "raft/base/digest.h"
 #include "raregistry/registry/top/top.pb.h"
+#include "registry/top/ranking.h"
 
 namespace raregistry::registry {
 namespace {
@@ -11,10 +12,9 @@ namespace {
 constexpr raft::Duration kFailureReportInterval = raft::Millis(5'000);
 // Before a report of the beginning or the end of the trouble.
 constexpr raft::Duration kFailureReportPause = raft::Millis(1'000);
-// With these limits, a report stays below the 2 KiB that a node accepts.
+constexpr size_t kFailureReportBytesMax = 2 << 10;  // that a node accepts
 constexpr size_t kReportedTargetsMax = 3;
 constexpr int kReportedHangsMax = 2;
-constexpr size_t kHungNameBytesMax = 100;
 constexpr size_t kExplainedBytesMax = 240;
 constexpr raft::Duration kExplanationLifetime = raft::Millis(12'000);
 
@@ -62,9 +62,12 @@ std::string FailureReports::Take(Meters meters, const Client& client,
   for (const auto& [held, hang] : meters.own_servers->hung()) {
     if (report.hung_size() == kReportedHangsMax) break;
     top::HungServer* hung = report.add_hung();
-    hung->set_registry(hang.registry.substr(0, kHungNameBytesMax));
-    hung->set_key(hang.key.substr(0, kHungNameBytesMax));
+    hung->set_registry(Ranking::Shortened(hang.registry));
+    hung->set_key(Ranking::Shortened(hang.key));
     hung->set_micros((now - hang.since).value());
+  }
+  if (report.ByteSizeLong() > kFailureReportBytesMax) {
+    report.mutable_failing()->RemoveLast();
   }
   return report.SerializeAsString();
 }

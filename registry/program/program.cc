@@ -288,6 +288,7 @@ void Program::OnNameEffect(NameEffect&& effect, ProgramEffects* effects) {
   } else if (auto* judge = std::get_if<JudgeProgram>(&effect)) {
     effects->push_back(std::move(*judge));
   } else {
+    servers_.OnHeld(std::get<NameHeld>(effect).held);
     effects->push_back(std::get<NameHeld>(effect));
   }
 }

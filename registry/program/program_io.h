@@ -66,21 +66,22 @@ struct ServerStopped {
   bool operator==(const ServerStopped&) const = default;
   RAREGISTRY_FIELDS(held)
 };
-// A server whose current step has been running for long (ServerLife::Inspect).
-struct HungServer {
+// A server that is performing a step (ServerLife::Inspect).
+struct RunningServer {
   HeldId held;
   raft::Time since;
+  bool hangs = false;
   // The messages that would have expired behind that step. They never begin.
   std::vector<CallTicket> refused;
-  bool operator==(const HungServer&) const = default;
-  RAREGISTRY_FIELDS(held, since, refused)
+  bool operator==(const RunningServer&) const = default;
+  RAREGISTRY_FIELDS(held, since, hangs, refused)
 };
 // The response to InspectServers, which must come before any other event.
 struct ServersSeen {
   static constexpr std::string_view kName = "ServersSeen";
-  std::vector<HungServer> hung;
+  std::vector<RunningServer> running;
   bool operator==(const ServersSeen&) const = default;
-  RAREGISTRY_FIELDS(hung)
+  RAREGISTRY_FIELDS(running)
 };
 // The response to Listen. If `address` is empty, `why` gives the cause.
 struct Listening {

@@ -229,16 +229,16 @@ TEST(ServersTest, WhatWaitsForAProcessThatIsOverGoesOnElsewhere) {
   Servers servers;
   ProgramEffects effects;
   servers.OnSession(SessionId(7), &effects);
-  servers.Add(kHeld);
+  servers.Add({.held = kHeld});
   const MessageReceived message{.ticket = {ConnectionId(5), 1},
                                 .process = {SessionId(7), kHeld.value()},
                                 .text = "m"};
-  servers.OnReceived(message, /*stands=*/true, raft::Time(), &effects);
+  servers.OnReceived(message, /*stands=*/true, &effects);
   servers.OnQueued(kHeld, &effects);
   ASSERT_EQ(effects.size(), 2u);
   EXPECT_TRUE(std::holds_alternative<TakeBack>(effects[1]));
   servers.OnTakenBack({kHeld, {message.ticket}}, &effects);
-  servers.OnReceived(message, /*stands=*/false, raft::Time(), &effects);
+  servers.OnReceived(message, /*stands=*/false, &effects);
   ASSERT_EQ(effects.size(), 4u);
   EXPECT_EQ(std::get<AnswerMessage>(effects[3]).outcome,
             CallOutcome::kNoProcess);
@@ -364,11 +364,11 @@ TEST_F(ProgramTest, AHungServerIsReportedOnceAndKeepsItsName) {
   Receive(2);
   RunUntil(Millis(6'000));
   ASSERT_EQ(Told<InspectServers>().back().servers, std::vector{kHeld});
-  Do(ServersSeen{{{kHeld, Time(1), {{ConnectionId(5), 2}}}}});
+  Do(ServersSeen{{{kHeld, Time(1), true, {{ConnectionId(5), 2}}}}});
   EXPECT_EQ(Told<AnswerMessage>().at(0).text, kHandlerHangs);
   Do(EndWaits{});
   Do(TakenBack{kHeld});
-  Do(ServersSeen{{{kHeld, Time(1)}}});
+  Do(ServersSeen{{{kHeld, Time(1), true}}});
   Receive(3);
   EXPECT_EQ(Told<AnswerMessage>().at(1).text, kStopping);
   RunUntil(Millis(20'000));
@@ -378,12 +378,12 @@ TEST_F(ProgramTest, AHungServerIsReportedOnceAndKeepsItsName) {
   EXPECT_GE(report_.hung(0).micros(), 15'000'000U);
 }
 
-TEST_F(ProgramTest, AnIdleServerIsNotInspected) {
+TEST_F(ProgramTest, AServerIsInspectedOnlyWhileItIsBusy) {
   StartServer();
-  Receive(1);
-  Do(MessageRun{kHeld, {ConnectionId(5), 1}});
-  RunUntil(Millis(6'000));
-  EXPECT_TRUE(Told<InspectServers>().empty());
+  RunUntil(Millis(600));
+  Do(ServersSeen{{{kHeld, Time(1)}}});  // Its start takes long.
+  RunUntil(Millis(3'000));
+  EXPECT_EQ(Told<InspectServers>().size(), 2U);
 }
 
 }  // namespace

@@ -81,6 +81,8 @@ std::optional<ServerLife::Step> ServerLife::Begin(raft::Time now) {
     case Action::kDispose:
       break;
   }
+  runs_job_ = action == Action::kMessage &&
+              step.message.deadline == raft::Time::Never();
   return step;
 }
 
@@ -101,12 +103,15 @@ void ServerLife::Finish() {
   running_.reset();
 }
 
-std::optional<ServerLife::Hang> ServerLife::Inspect(raft::Time now) {
-  if (!running_.has_value() || now - running_since_ < options_.hung_after) {
-    return std::nullopt;
-  }
-  return Hang{running_since_,
-              mailbox_.TakeExpiring(now + kHungServerPoll + kHungServerPoll)};
+std::optional<ServerLife::Running> ServerLife::Inspect(raft::Time now) {
+  if (!running_.has_value()) return std::nullopt;
+  // The refusals below empty the mailbox, but do not end the hang.
+  runs_job_ &= mailbox_.empty() && !end_.has_value();
+  const int64_t limit_us = options_.hung_after.value() * (runs_job_ ? 60 : 1);
+  if ((now - running_since_).value() < limit_us) return Running{running_since_};
+  return Running{
+      running_since_, true,
+      mailbox_.TakeExpiring(now + kHungServerPoll + kHungServerPoll)};
 }
 
 raft::Time ServerLife::NextDeadline() const {

@@ -43,6 +43,7 @@ struct ServerLifeOptions {
   bool eager = false;
   // In a duplicate registry, an update changes the token of a name that stays.
   bool unique = true;
+  // A message without a deadline gets 60 times as long, unless others wait.
   raft::Duration hung_after = raft::Millis(5'000);
 };
 
@@ -80,13 +81,14 @@ class ServerLife {
   // Before Finish: the host could not create the object, so no stop follows.
   void Abandon() { instance_.reset(); }
 
-  struct Hang {
+  struct Running {
     raft::Time since;
-    std::vector<CallTicket> refused;
+    bool hangs = false;
+    std::vector<CallTicket> refused = {};
   };
-  // If the current step has been running for long, this takes out the messages
-  // that are about to expire, so that their callers learn the cause in time.
-  std::optional<Hang> Inspect(raft::Time now);
+  // Describes the current step. If that hangs, this takes out the messages that
+  // are about to expire, so that their callers learn the cause in time.
+  std::optional<Running> Inspect(raft::Time now);
 
   // When a step becomes due although nothing else happens.
   raft::Time NextDeadline() const;
@@ -110,6 +112,7 @@ class ServerLife {
   std::optional<StopCause> end_;
   std::optional<Action> running_;
   raft::Time running_since_;
+  bool runs_job_ = false;  // a message for which no caller waits
   bool replaces_ = false;
   bool disposed_ = false;
 };

@@ -121,12 +121,24 @@ TEST_F(ServerLifeTest, AHungStepGivesUpOnlyTheMessagesThatAreAboutToExpire) {
     life_.mailbox().Put(
         {.ticket = {.id = ms}, .deadline = now_ + raft::Millis(ms)});
   }
-  EXPECT_FALSE(life_.Inspect(now_ + raft::Millis(4'999)).has_value());
+  EXPECT_FALSE(life_.Inspect(now_ + raft::Millis(4'999))->hangs);
   const auto hang = life_.Inspect(now_ + raft::Millis(5'000));
   ASSERT_TRUE(hang.has_value());
   EXPECT_EQ(hang->since, now_);
   EXPECT_EQ(hang->refused, (std::vector<CallTicket>{{.id = 5'100}}));
   EXPECT_EQ(life_.mailbox().TakeAll().size(), 2U);
+}
+
+TEST_F(ServerLifeTest, AJobMayRunLongWhileNothingWaits) {
+  Hold({.eager = true});
+  Take(Action::kStart);
+  Mail();
+  ASSERT_TRUE(life_.Begin(now_).has_value());
+  const raft::Time later = now_ + raft::Millis(60'000);
+  EXPECT_FALSE(life_.Inspect(later)->hangs);
+  life_.mailbox().Put({.deadline = later});
+  EXPECT_EQ(life_.Inspect(later)->refused.size(), 1U);
+  EXPECT_TRUE(life_.Inspect(later)->hangs);
 }
 
 }  // namespace

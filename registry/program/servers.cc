@@ -28,15 +28,22 @@ void Servers::TakeAllBack(HeldId held, const Server& server,
 
 void Servers::OnSession(SessionId session, ProgramEffects* effects) {
   if (std::exchange(session_, session) == session) return;
-  for (const auto& [held, server] : servers_) {
+  for (auto& [held, server] : servers_) {
+    Watch(held, &server);
     // What a stopped one had not begun was taken back then.
     if (!server.stopped) TakeAllBack(held, server, effects);
   }
 }
 
+void Servers::OnHeld(HeldId held) {
+  const auto found = servers_.find(held);
+  if (found != servers_.end()) Watch(held, &found->second);
+}
+
 void Servers::OnQueued(HeldId held, ProgramEffects* effects) {
   const auto found = servers_.find(held);
   if (found == servers_.end() || found->second.stopped) return;
+  Watch(held, &found->second);
   TakeAllBack(held, found->second, effects);
 }
 
@@ -134,6 +141,7 @@ void Servers::Add(const HoldName& hold) {
 }
 
 void Servers::Watch(HeldId held, Server* server) {
+  server->busy = true;
   if (std::exchange(server->watched, true)) return;
   watched_.insert(held);
   inspect_at_ = std::min(inspect_at_, now_ + kServerInspection);
@@ -144,8 +152,8 @@ void Servers::OnTick(raft::Time now, ProgramEffects* effects) {
   if (now_ < inspect_at_) return;
   std::erase_if(watched_, [this](HeldId held) {
     Server& server = servers_.at(held);
-    server.watched =
-        server.handed_over > 0 || server.stopped || hung_.contains(held);
+    server.watched = std::exchange(server.busy, false) ||
+                     server.handed_over > 0 || server.stopped;
     return !server.watched;
   });
   inspect_at_ = raft::Time::Never();
@@ -157,10 +165,12 @@ void Servers::OnTick(raft::Time now, ProgramEffects* effects) {
 // The step that hangs has yet to end, so no refusal here releases a name.
 void Servers::OnSeen(const ServersSeen& seen, ProgramEffects* effects) {
   const std::map<HeldId, Hang> before = std::exchange(hung_, {});
-  for (const auto& [held, since, refused] : seen.hung) {
+  for (const auto& [held, since, hangs, refused] : seen.running) {
     const auto found = servers_.find(held);
     if (found == servers_.end()) continue;
     Server& server = found->second;
+    server.busy = true;
+    if (!hangs) continue;
     CHECK_GE(server.handed_over, refused.size());
     server.handed_over -= refused.size();
     for (const CallTicket& ticket : refused) {

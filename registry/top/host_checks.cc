@@ -118,7 +118,7 @@ void CheckServers(const ClusterView& view, Findings* found) {
     for (const top::HungServer& hung : program->hung()) {
       const std::string name =
           hung.registry().empty() ? "" : hung.registry() + "/" + hung.key();
-      found->Add(Condition::kHungHandler, "The handler of ",
+      found->Add(Condition::kHungHandler, "The code of ",
                  view.Named("the server ", name, "a server"),
                  view.Named(" in ", program->name()), " has not returned for ",
                  TopTimeText(hung.micros()));

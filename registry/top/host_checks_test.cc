@@ -175,8 +175,8 @@ TEST_F(HostChecksTest, AHungServerIsNamedWithItsProgram) {
   hung->set_key("boss");
   hung->set_micros(7'000'000);
   Expect(
-      "hung_handler: The handler of the server jobs/boss in cron@h2 has not "
-      "returned for 7.0 s.");
+      "hung_handler: The code of the server jobs/boss in cron@h2 has not "
+      "returned for 7s.");
 }
 
 }  // namespace

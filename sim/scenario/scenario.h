@@ -162,7 +162,8 @@ struct Scenario {
   // its answer may be lost each time that it is sent again, once in a second
   // (seed 918088 of --profile=all: twice, at a leader that lost two of five).
   // So it has where a distant node's links flap: that node may win one election
-  // after another, and be cut off each time before it can serve.
+  // after another, and be cut off each time before it can serve. The time
+  // is fixed before the run, so it also applies if that node never leads.
   int64_t ProgressUs() const;
   // The run ends here if everything is answered and equal, else later.
   int64_t EndUs() const;

@@ -271,5 +271,61 @@ TEST_F(FairThreadsTest, ABusyHostServesSlowCallsAboutAsSoonAsOthers) {
   }
 }
 
+// Neither the slow calls that wait for the strain to end, nor those that seem
+// overdue while they run, may prolong it.
+TEST_F(FairThreadsTest, ManySlowKeysAreServedAgainAfterAnOverload) {
+  Fleet fleet(2);
+  fleet.AddHost({});
+  std::vector<size_t> last(512, 0);
+  std::vector<size_t> slow;
+  for (int ms = 0; ms < 24'000; ++ms, fleet.Run(1)) {
+    for (int key = 0; ms == 3'000 && key < 100; ++key) {
+      fleet.Start({.key = 2'000 + key, .took_ms = 200, .timeout_ms = 500});
+    }
+    for (int key = 0; key < std::ssize(last); ++key) {
+      if (last[key] == 0 || fleet.calls()[last[key]].end != raft::Time()) {
+        last[key] = fleet.calls().size();
+        fleet.Start({.key = key, .took_ms = 10});
+      }
+    }
+    if (ms % 125 == 0) {
+      if (ms >= 15'000 && ms < 20'000) slow.push_back(fleet.calls().size());
+      fleet.Start({.key = 1'000 + ms / 125 % 24, .took_ms = 600});
+    }
+    if (ms % 2'000 == 0) {
+      fleet.Start(
+          {.caller = 1, .key = 10'000 + ms, .took_ms = 400, .timeout_ms = 600});
+    }
+  }
+  for (const size_t id : slow) {
+    const Fleet::Call& call = fleet.calls()[id];
+    EXPECT_EQ(call.done.error, registry::Error::kOk) << call.end.micros();
+  }
+}
+
+TEST_F(FairThreadsTest, ANewCallerIsNotTakenForTheSlowCallersOfItsMethod) {
+  Fleet fleet(3);
+  fleet.AddHost({});
+  std::vector<size_t> last(76, 0);
+  std::vector<size_t> modest;
+  for (int ms = 0; ms < 10'000; ++ms, fleet.Run(1)) {
+    for (int key = 0; key < std::ssize(last) && ms >= (key < 64 ? 0 : 500);
+         ++key) {
+      if (last[key] == 0 || fleet.calls()[last[key]].end != raft::Time()) {
+        last[key] = fleet.calls().size();
+        fleet.Start({key < 64 ? 0U : 1U, key, key < 64 ? 20 : 1'500});
+      }
+    }
+    if (ms >= 5'000 && ms < 9'000 && ms % 100 == 0) {
+      modest.push_back(fleet.calls().size());
+      fleet.Start({.caller = 2, .key = ms, .took_ms = 5, .timeout_ms = 300});
+    }
+  }
+  EXPECT_GE(std::ranges::count(
+                modest, registry::Error::kOk,
+                [&](size_t id) { return fleet.calls()[id].done.error; }),
+            38);
+}
+
 }  // namespace
 }  // namespace raregistry::sim

@@ -113,8 +113,9 @@ void SimulatedServers::OnInspect(const registry::InspectServers& inspect,
   for (const HeldId held : inspect.servers) {
     const auto found = servers_.find(held);
     if (found == servers_.end()) continue;
-    if (auto hang = found->second.life.Inspect(now)) {
-      seen.hung.push_back({held, hang->since, std::move(hang->refused)});
+    if (auto step = found->second.life.Inspect(now)) {
+      seen.running.push_back(
+          {held, step->since, step->hangs, std::move(step->refused)});
     }
   }
   tell_(std::move(seen));
