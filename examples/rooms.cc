@@ -5,7 +5,6 @@
 #include <atomic>
 #include <iostream>
 #include <latch>
-#include <stdexcept>
 
 #include "rooms.pb.h"
 
@@ -20,7 +19,7 @@ game::Score ApplyMove(game::Room& room, const game::Move& move) {
   game::Score score;
   score.set_total((*room.mutable_scores())[move.player()] += move.points());
   // The exception discards both changes above.
-  if (room.scores_size() > 8) throw std::runtime_error("the room is full");
+  if (room.scores_size() > 8) throw raregistry::Refusal("room_full");
   return score;
 }
 

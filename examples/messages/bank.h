@@ -5,8 +5,6 @@
 
 #include <raregistry/actors.h>
 
-#include <stdexcept>
-
 #include "messages.pb.h"
 
 namespace examples {
@@ -22,7 +20,7 @@ inline void Deposit(Account& account, const Payment& payment) {
 inline void Transfer(Account& account, const Payment& payment,
                      raregistry::WriteContext& context) {
   if (payment.amount() <= 0 || payment.amount() > account.balance()) {
-    throw std::runtime_error("the amount is not available");
+    throw raregistry::Refusal("no_funds", "the amount is not available");
   }
   account.set_balance(account.balance() - payment.amount());
   context.Send("accounts", payment.to(), kDeposit, payment);

@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <functional>
 #include <iostream>
-#include <stdexcept>
 #include <string>
 #include <utility>
 
@@ -22,7 +21,7 @@ inline constexpr raregistry::Method<uint64_t, Room> kSince{"since"};
 
 inline void Post(Room& room, Line line) {
   if (line.text().size() > 4'000) {
-    throw std::runtime_error("a line can have 4,000 bytes");
+    throw raregistry::Refusal("too_long", "a line can have 4,000 bytes");
   }
   room.set_last(room.last() + 1);
   line.set_number(room.last());

@@ -6,7 +6,6 @@
 #include <raregistry/actors.h>
 
 #include <chrono>
-#include <stdexcept>
 #include <string>
 
 #include "messages.pb.h"
@@ -22,7 +21,7 @@ inline constexpr std::chrono::seconds kReservationTime{30};
 inline void Reserve(Seat& seat, const std::string& who,
                     raregistry::WriteContext& context) {
   if (!seat.who().empty()) {
-    throw std::runtime_error("the seat is taken");
+    throw raregistry::Refusal("seat_taken");
   }
   seat.set_who(who);
   context.SetTimer("expiry", kExpire, {}, kReservationTime);
@@ -31,7 +30,7 @@ inline void Reserve(Seat& seat, const std::string& who,
 inline void Buy(Seat& seat, const std::string& who,
                 raregistry::WriteContext& context) {
   if (who.empty() || seat.who() != who) {
-    throw std::runtime_error("the seat is not reserved for you");
+    throw raregistry::Refusal("not_reserved");
   }
   seat.set_sold(true);
   context.CancelTimer("expiry");

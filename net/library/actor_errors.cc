@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "net/library/detail_text.h"
+#include "registry/actors/refusal.h"
 #include "registry/text/plain_detail.h"
 
 namespace raregistry {
@@ -67,6 +68,12 @@ Answer OfActorCall(const NameText& name, std::string_view method,
   if (done.from_handler) {
     return {.code = Code::kInvalid,
             .message = call + " failed: " + cause,
+            .refusal = done.text};
+  }
+  if (registry::ParseRefusal(done.text).has_value()) {
+    return {.code = Code::kOutcomeUnknown,
+            .message = call + " failed: " + cause +
+                       " A volatile actor keeps its handler's changes.",
             .refusal = done.text};
   }
   switch (done.error) {

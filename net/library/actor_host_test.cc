@@ -288,7 +288,7 @@ TEST_F(ActorHostTest, VolatileActorsMoveOnlyOnRequest) {
   Client other(InMemory());
   const ActorHost added[] = {Actors(other, "stays").Host(Notes<false>()),
                              Actors(other, "pinned").Host(Notes()),
-                             Actors(other, "moves").Host(Notes<false>())};
+                             Actors(other, "moves").Host(Observed<false>())};
   for (int i = 0; i < 40; ++i) EXPECT_EQ(stops_.Take(), StopReason::kRebalance);
   EXPECT_EQ(hosts[0].active(), 200U);
   EXPECT_EQ(hosts[1].active(), 200U);

@@ -9,7 +9,7 @@ if ! grep -q 'raregistry::v1::internal::Open(' <<<"$defined"; then
   echo "the archive of the library was not given"
   exit 1
 fi
-classes='Member|MemberOptions|Options|Message|Change|Registration|Error|Value|Result<[^(]*>|MemberInfo|StopSignals|Held|View|MonitorHandle|Client|[A-Za-z]*Registry'
+classes='Member|MemberOptions|Options|Message|Change|Registration|Error|Refusal|Value|Result<[^(]*>|MemberInfo|StopSignals|Held|View|MonitorHandle|Client|[A-Za-z]*Registry'
 classes+='|AnyServer|ServerFactory|ServerSpec|ServerStart|ServerStop'
 classes+='|Actors|ActorHost|ActorContext|ActorType<[^(]*>|HostOptions|Outgoing|WriteContext|Record|Records|Subscription<[^(]*>'
 if grep -E " raregistry::v1::($classes)::" <<<"$defined"; then

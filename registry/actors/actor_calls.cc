@@ -283,10 +283,7 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
         calls_.at(poll).crashes.responder = {};
       }
     }
-    if (route.trouble.empty()) {
-      route.trouble =
-          "the actor is stopping or moving, and a handler may still be running";
-    }
+    NoteStop(&route, text);
     return Pump(attempt.route, env);
   }
   route.failures = 0;

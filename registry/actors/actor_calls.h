@@ -34,6 +34,7 @@
 #include "registry/actors/call_slots.h"
 #include "registry/actors/host_links.h"
 #include "registry/actors/host_list_reader.h"
+#include "registry/actors/refusal.h"
 #include "registry/actors/spare_nodes.h"
 
 namespace raregistry::registry {
@@ -168,6 +169,7 @@ class ActorCalls {
     std::vector<Pid> tried;             // hosts that did not activate the actor
     Error error = Error::kUnavailable;  // for a call that expires now
     std::string trouble;
+    std::string moves_for;  // see kMovesForMethod
     std::set<uint64_t> waiting;
     std::set<uint64_t> sent;
     size_t nested = 0;  // of its calls
@@ -201,6 +203,8 @@ class ActorCalls {
   void Meter(const CallMeter::Target& target, Error error,
              std::string_view text, bool threw, const Env& env) {
     if (polls()) return;
+    if (error != Error::kOk && ParseRefusal(text).has_value())
+      error = Error::kOk;
     meter_.Note(target, {error, text, threw || error == Error::kInvalid},
                 env.now);
   }
@@ -245,6 +249,7 @@ class ActorCalls {
   void OnLookup(RouteId id, const CallResult& result, Env* env);
   void OnHostList(uint64_t request, const CallResult& result, Env* env);
   void ReadHostList(const std::string& name, Type* type, Env* env);
+  static void NoteStop(Route* route, std::string_view text);
   void ChooseHost(RouteId id, Route* route, Env* env);
   static raft::Time ExpiryOf(RouteId id, const Route& route, const Env& env);
   // Returns whether the route may still send.

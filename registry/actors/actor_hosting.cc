@@ -102,7 +102,8 @@ void ActorHosting::OnRequest(const CallTicket& ticket, const Pid& process,
   const HostedActor actor = Find(ActivationId(process.local));
   if (!actor) activations_.ReleaseOrphan(process, env);
   if (!actor || actor->session != process.session || actor->stop.has_value()) {
-    env->Answer(ticket, CallOutcome::kNoProcess);
+    env->Answer(ticket, CallOutcome::kNoProcess,
+                actor ? actor.type->condition.WhereTo(actor->key) : "");
     if (actor) HurryStop(actor, env);
     return;
   }
@@ -134,8 +135,9 @@ void ActorHosting::Advance(HostedActor actor, Env* env) {
   if (!actor->stop.has_value()) return;
   if (calls_.HasQueued(actor->id)) activations_.NoteAwaited(actor.activation);
   deliveries_.End(actor, Parts(env));
-  calls_.RefuseQueue(actor, CallOutcome::kNoProcess, "", env);
-  polls_.Remove(actor->id, env);
+  const std::string where = actor.type->condition.WhereTo(actor->key);
+  calls_.RefuseQueue(actor, CallOutcome::kNoProcess, where, env);
+  polls_.Remove(actor->id, where, env);
   if (!status.IsFree(*actor.activation)) return;
   if (status.has_object && !actor->awaited && !actor.type->condition.stuck() &&
       batches_.stopping(actor->host) >= env->Batch(kStopHooksMax)) {

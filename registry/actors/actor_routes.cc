@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "registry/actors/actor_calls.h"
+#include "registry/actors/host_condition.h"
 #include "registry/client/backoff.h"
 #include "registry/protocol/records.h"
 
@@ -368,6 +369,16 @@ void ActorCalls::OnHostList(uint64_t request, const CallResult& result,
   }
 }
 
+void ActorCalls::NoteStop(Route* route, std::string_view text) {
+  if (route->trouble.empty()) {
+    route->trouble =
+        "the actor is stopping or moving, and a handler may still be running";
+  }
+  if (text.starts_with(kMovesForMethod)) {
+    route->moves_for = text.substr(kMovesForMethod.size(), kMethodBytesMax);
+  }
+}
+
 void ActorCalls::ChooseHost(RouteId id, Route* route, Env* env) {
   if (route->phase == Phase::kActivating) {
     route->tried.push_back(route->at.process);
@@ -413,12 +424,17 @@ const ListedHost* ActorCalls::NextHost(const Route& route,
   const bool is_new = std::ranges::any_of(
       hosts, [&](const ListedHost& host) { return host.Lacks(method); });
   const bool durable = HasDurableHost(hosts);
-  const ListedHost* best =
-      BestHost(hosts, route.key, [&](const ListedHost& host) {
-        return TakesActors(host, durable) &&
-               host.health == HostHealth::kHealthy &&
-               (!is_new || host.Offers(method)) && untried(host);
-      });
+  const auto suits = [&](const ListedHost& host) {
+    return TakesActors(host, durable) && host.health == HostHealth::kHealthy &&
+           (!is_new || host.Offers(method)) && untried(host);
+  };
+  const ListedHost* best = nullptr;
+  if (!route.moves_for.empty()) {
+    best = BestHost(hosts, route.key, [&](const ListedHost& host) {
+      return host.Offers(route.moves_for) && suits(host);
+    });
+  }
+  if (best == nullptr) best = BestHost(hosts, route.key, suits);
   return best != nullptr ? best : BestHost(hosts, route.key, untried);
 }
 
@@ -454,6 +470,7 @@ void ActorCalls::OnActivation(RouteId id, const MessageAnswered& response,
         SetDeadline(poll, env->now + env->options.poll_timeout);
       }
     }
+    route->moves_for.clear();
     // This lookup also checks the caller's permission for the key.
     LeaveHost(id, route);
     route->phase = Phase::kLookingUp;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/refusal.h"
 
 namespace raregistry::registry {
 namespace {
@@ -184,7 +185,7 @@ bool CallQueues::MovesForMethod(HostedActor actor, const Calls& calls,
     return false;
   }
   if (!calls.batch.empty()) return true;
-  condition.DeclineForMethod(actor->key, now);
+  condition.DeclineForMethod(actor->key, request.call.method, now);
   actor->RequestStop(ActorStopReason::kRebalance);
   return true;
 }
@@ -259,7 +260,7 @@ std::optional<CallQueues::Commit> CallQueues::OnRun(
       calls.times.Add(request->method, result.took);
     }
     actor.type->condition.ReportResult(actor->key, request->call.method, result,
-                                       env);
+                                       env, /*may_refuse=*/true);
     (request++)->result = std::move(result);
   }
   RequeueFrom(actor->id, request, env);
@@ -412,7 +413,12 @@ void CallQueues::Answer(HostedActor actor, Requests* list,
   const size_t bytes = request->call.text->size() + kActorOverheadBytes;
   queued_bytes_ -= bytes;
   Of(actor->id).bytes -= bytes;
-  actor.type->load.NoteEnded(request->method, outcome,
+  // A refusal with a code is one of the application's ordinary responses.
+  const bool refuses =
+      (outcome == CallOutcome::kRejected || outcome == CallOutcome::kFailed) &&
+      ParseRefusal(text).has_value();
+  const CallOutcome counted = refuses ? CallOutcome::kReplied : outcome;
+  actor.type->load.NoteEnded(request->method, counted,
                              env->now - request->arrived);
   if (outcome == CallOutcome::kFull) {
     actor.type->meter.NoteRefused(request->Metered(actor), text, *env);
@@ -422,8 +428,8 @@ void CallQueues::Answer(HostedActor actor, Requests* list,
     const raft::Time without_wait =
         request->arrived + took + actor.type->load.commit_time();
     Error error = Error::kOk;  // as the caller reports it
-    if (outcome == CallOutcome::kRejected) error = Error::kInvalid;
-    if (outcome == CallOutcome::kFailed) error = Error::kOutcomeUnknown;
+    if (counted == CallOutcome::kRejected) error = Error::kInvalid;
+    if (counted == CallOutcome::kFailed) error = Error::kOutcomeUnknown;
     actor.type->meter.NoteRun(request->Metered(actor), took,
                               env->now - without_wait, *env,
                               {error, text, /*of_application=*/true});

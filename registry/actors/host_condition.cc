@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/refusal.h"
 
 namespace raregistry::registry {
 namespace {
@@ -62,11 +63,17 @@ std::string HostCondition::WhyRefused(const ActorHeader& header,
   if (outranked_) return std::string(kVolatileBesideDurable);
   if (stuck_) return std::string(kHostStuck);
   const auto found = declined_.find(header.activate);
-  if (found != declined_.end() && !header.retry && now < found->second.until &&
-      (found->second.cause != Declined::Cause::kMethod || !has_method)) {
-    return found->second.why;
+  if (found == declined_.end() || header.retry || now >= found->second.until) {
+    return "";
   }
-  return "";
+  // Callers of the older methods would bring the actor straight back.
+  const Declined& declined = found->second;
+  const auto offers_both = [&](const ListedHost& peer) {
+    return peer.Offers(declined.method) && peer.Offers(header.method);
+  };
+  const bool takes = declined.cause == Declined::Cause::kMethod && has_method &&
+                     std::ranges::none_of(peers_, offers_both);
+  return takes ? "" : declined.why;
 }
 
 bool HostCondition::HandsOver(const std::string& key) const {
@@ -81,10 +88,18 @@ void HostCondition::Decline(const std::string& key, Declined declined) {
   declined_[key] = std::move(declined);
 }
 
-void HostCondition::DeclineForMethod(const std::string& key, raft::Time now) {
+void HostCondition::DeclineForMethod(const std::string& key,
+                                     const std::string& method,
+                                     raft::Time now) {
   Decline(key,
           {now + kDeclineTime, "no host that has the method accepts the actor",
-           Declined::Cause::kMethod});
+           Declined::Cause::kMethod, method});
+}
+
+std::string HostCondition::WhereTo(const std::string& key) const {
+  const auto found = declined_.find(key);
+  if (found == declined_.end() || found->second.method.empty()) return "";
+  return std::string(kMovesForMethod) + found->second.method;
 }
 
 // Calls are refused too, or they would bring the actor straight back.
@@ -98,7 +113,9 @@ bool HostCondition::DeclinesMessagesOf(const std::string& key,
                                        raft::Time now) const {
   const auto found = declined_.find(key);
   return found != declined_.end() && now < found->second.until &&
-         found->second.cause == Declined::Cause::kMessages;
+         (found->second.cause == Declined::Cause::kMessages ||
+          (found->second.cause == Declined::Cause::kMethod &&
+           PeerDelivers(found->second.method)));
 }
 
 // The start may take as long to fail on each of the other hosts.
@@ -205,8 +222,10 @@ std::string HostCondition::ExplainRefusal(const std::string& key,
 
 void HostCondition::ReportResult(const std::string& key,
                                  const std::string& method,
-                                 const ActorResult& result, Env* env) {
-  if (result.status == ActorResult::Status::kThrew) {
+                                 const ActorResult& result, Env* env,
+                                 bool may_refuse) {
+  if (result.status == ActorResult::Status::kThrew &&
+      !(may_refuse && ParseRefusal(result.text).has_value())) {
     Report(ActorReport::Kind::kFailed, key, method, "failed: " + result.text,
            env);
   }

@@ -19,6 +19,9 @@ namespace raregistry::registry {
 inline constexpr raft::Duration kSlowHandler = raft::Millis(1'000);
 inline constexpr std::string_view kHostStuck =
     "the handlers on all threads of the host are slow or hang";
+// FORMAT: with kNoProcess, this and a method's name tell the caller to activate
+// the actor on a host that has the method. Older libraries ignore the text.
+inline constexpr std::string_view kMovesForMethod = "moves for ";
 
 class HostCondition {
  public:
@@ -58,7 +61,11 @@ class HostCondition {
   }
   // Whether a healthy host is passing the key on to a more suitable one.
   bool HandsOver(const std::string& key) const;
-  void DeclineForMethod(const std::string& key, raft::Time now);
+  // Leaves a key to a host that has `method`.
+  void DeclineForMethod(const std::string& key, const std::string& method,
+                        raft::Time now);
+  // The text for the callers of an actor that stops; see kMovesForMethod.
+  std::string WhereTo(const std::string& key) const;
   // Leaves a key to a host that can run its messages. If this host is only
   // `busy`, it may take them itself later.
   void DeclineForMessages(const std::string& key, bool busy, raft::Time now);
@@ -81,9 +88,11 @@ class HostCondition {
   // Returns whether the rate limit allowed the report.
   bool Report(ActorReport::Kind kind, const std::string& key,
               const std::string& method, std::string text, Env* env);
-  // Reports a handler that has failed or was slow.
+  // Reports a handler that has failed or was slow. If it `may_refuse`, as in a
+  // call, a refusal with a code is no failure.
   void ReportResult(const std::string& key, const std::string& method,
-                    const ActorResult& result, Env* env);
+                    const ActorResult& result, Env* env,
+                    bool may_refuse = false);
   // Returns PublicCauseOf a refused save. If that omits anything, the host
   // reports the whole cause.
   std::string ExplainRefusal(const std::string& key, const CallResult& result,
@@ -96,6 +105,7 @@ class HostCondition {
     raft::Time until;
     std::string why;
     Cause cause = Cause::kBroken;
+    std::string method = {};  // of kMethod
   };
   struct ReportLimit {
     raft::Time resets;

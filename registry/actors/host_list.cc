@@ -21,6 +21,13 @@ std::string MethodHash(std::string_view method) {
       absl::Hex(raft::Mix(digest.value()) >> 32, absl::kZeroPad8));
 }
 
+bool HasHash(std::string_view hashes, std::string_view hash) {
+  for (size_t i = 0; i < hashes.size(); i += kMethodHashDigits) {
+    if (hashes.substr(i, kMethodHashDigits) == hash) return true;
+  }
+  return false;
+}
+
 void ParseHostEntry(std::string_view value, ListedHost* host) {
   host->identity = value.substr(0, value.find(' '));
   value.remove_prefix(host->identity.size());
@@ -47,10 +54,14 @@ void ParseHostEntry(std::string_view value, ListedHost* host) {
 }  // namespace
 
 bool ListedHost::Offers(std::string_view method) const {
-  if (!methods.has_value()) return false;
-  const std::string hash = MethodHash(method);
-  for (size_t i = 0; i < methods->size(); i += kMethodHashDigits) {
-    if (methods->compare(i, kMethodHashDigits, hash) == 0) return true;
+  return methods.has_value() && HasHash(*methods, MethodHash(method));
+}
+
+bool ListedHost::LacksMethodOf(const ListedHost& other) const {
+  if (!methods.has_value() || !other.methods.has_value()) return false;
+  const std::string_view wanted = *other.methods;
+  for (size_t i = 0; i < wanted.size(); i += kMethodHashDigits) {
+    if (!HasHash(*methods, wanted.substr(i, kMethodHashDigits))) return true;
   }
   return false;
 }

@@ -40,6 +40,8 @@ struct ListedHost {
   bool Lacks(std::string_view method) const {
     return methods.has_value() && !Offers(method);
   }
+  // False unless both list their methods.
+  bool LacksMethodOf(const ListedHost& other) const;
   bool operator==(const ListedHost&) const = default;
 };
 using HostList = std::vector<ListedHost>;  // in order of registration

@@ -199,7 +199,7 @@ void ParkedPolls::OnRead(const AnswerMessage& answer, Env* env) {
   Schedule(owner.mapped(), &actor);
 }
 
-void ParkedPolls::Remove(ActivationId id, Env* env) {
+void ParkedPolls::Remove(ActivationId id, const std::string& text, Env* env) {
   if (!watched_.contains(id)) return;
   OnReads(env);  // A refused read names the cause.
   const auto node = watched_.extract(id);
@@ -208,7 +208,7 @@ void ParkedPolls::Remove(ActivationId id, Env* env) {
     actor_of_read_.erase(read.number);
     bytes_ -= key.second.size() + kActorOverheadBytes * (1 + read.polls.size());
     for (const auto& [session, poll] : read.polls) {
-      env->Answer(poll.ticket, CallOutcome::kNoProcess);
+      env->Answer(poll.ticket, CallOutcome::kNoProcess, text);
     }
   }
 }
@@ -222,7 +222,7 @@ void ParkedPolls::Serve(HostedActor actor, CallQueues* calls, Env* env) {
   if (watched.next_expiry <= env->now) EndWaits(&watched, env);
   if (watched.reads.empty()) {
     watched.next_expiry = watched.last_poll + kWatchedAfterLastPoll;
-    if (watched.next_expiry <= env->now) return Remove(actor->id, env);
+    if (watched.next_expiry <= env->now) return Remove(actor->id, "", env);
   }
   const bool may_rerun = watched.next_rerun <= env->now;
   std::vector<Reads::iterator> due;

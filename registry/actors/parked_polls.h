@@ -34,7 +34,7 @@ class ParkedPolls {
   // Answers the polls of the reads that have finished (Env::own_answers).
   void OnReads(Env* env);
   // Refuses the polls of an actor that stops.
-  void Remove(ActivationId id, Env* env);
+  void Remove(ActivationId id, const std::string& text, Env* env);
 
   // Returns an actor that needs Serve now, or 0.
   ActivationId NextDue(raft::Time now) const;

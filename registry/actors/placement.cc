@@ -74,15 +74,21 @@ std::vector<ActivationId> Placement::OnTick(
     return host.process == entry_ ||
            (TakesActors(host, durable) && host.health == HostHealth::kHealthy);
   };
+  const auto own = std::ranges::find(hosts(), entry_, &ListedHost::process);
+  // Such a host probably runs an earlier release of the application, which
+  // might not preserve the newer parts of a state.
+  std::map<const ListedHost*, bool> is_older;
   auto next = active.upper_bound(cursor_);
   for (size_t work = 0; next != active.end() && moves.size() < moves_max &&
                         work < env->Batch(kRankingsPerStep);
        ++next, work += hosts().size()) {
     cursor_ = next->first;
     const ListedHost* best = BestHost(hosts(), cursor_, usable);
-    if (best != nullptr && best->identity != env->identity) {
-      moves.push_back(next->second);
-    }
+    if (best == nullptr || best->identity == env->identity) continue;
+    const auto [older, is_new] = is_older.try_emplace(best, false);
+    if (is_new && own != hosts().end())
+      older->second = best->LacksMethodOf(*own);
+    if (!older->second) moves.push_back(next->second);
   }
   const auto pause = static_cast<int64_t>(moves.size() * 1'000'000 / rate_);
   move_at_ = next == active.end()

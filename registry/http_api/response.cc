@@ -3,6 +3,7 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/refusal.h"
 #include "registry/calls/calls.h"
 #include "registry/http_api/call_sessions.h"
 #include "registry/protocol/protocol.h"
@@ -372,12 +373,21 @@ HttpResponse Problem(int status, std::string_view error,
   json.Key("status").Number(status);
   json.Key("type").Text(absl::StrCat("/errors/", std::string(error)));
   if (from_handler) json.Key("from_handler").Bool(true);
+  const std::optional<CodedRefusal> refusal = ParseRefusal(detail);
+  if (refusal.has_value()) {
+    json.Key("refusal_code").Text(refusal->code);
+    json.Key("refusal_text")
+        .Text(is_text ? std::string(refusal->text) : AsciiOnly(refusal->text));
+  }
   WriteAge(age, &json);
   json.EndObject();
   HttpResponse response{.status = status, .type = "application/problem+json"};
   response.body = json.Take() + "\n";
   response.headers.emplace_back("Raregistry-Error", std::string(error));
-  response.error = ErrorFromString(error).value_or(Error::kInvalid);
+  // `registryctl top` counts no refusal with a code as a failure.
+  response.error = refusal.has_value()
+                       ? Error::kOk
+                       : ErrorFromString(error).value_or(Error::kInvalid);
   response.cause = detail.empty() ? title : detail;
   if (status == 401) {
     response.headers.emplace_back("WWW-Authenticate", "Bearer");

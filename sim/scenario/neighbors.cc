@@ -88,7 +88,11 @@ Scenario DrawNeighbors(const SeedOptions& options) {
   const uint32_t quota = draw(60, 100);
   const bool busy =
       greed == Greed::kManyProcesses && options.seed / 10 % 3 == 1;
-  if (greed == Greed::kSubscriptions) {
+  if (greed == Greed::kSubscriptions && options.seed / 10 % 3 != 0) {
+    spec.Set("deploys", draw(2, 4)).Set("keys", draw(5, 20));
+    spec.Set("calls", draw(20, 200)).Set("subscriptions", spec.Get("keys"));
+    spec.Set("modest_keys", spec.Get("keys"));
+  } else if (greed == Greed::kSubscriptions) {
     spec.Set("calls", 20).Set("subscriptions", spec.Get("keys"));
     spec.Set("bytes", draw(10'000, 60'000));
   } else if (busy) {

@@ -9,6 +9,7 @@
 //                         get 70% of the thread time that they can use
 //   neighbors_are_set_up  no run passes because its load has never begun
 //   quota_binds            its writes and reads stay within requests_per_second
+//   deploy_keeps_calls     with `deploys`, no call of either program fails
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -21,6 +22,7 @@
 #include "sim/clients/request_program.h"
 #include "sim/scenario/accounts.h"
 #include "sim/workloads/neighbors/loading_neighbor.h"
+#include "sim/workloads/neighbors/rolling_deploy.h"
 #include "sim/workloads/neighbors/shared_host.h"
 #include "sim/world/durations.h"
 
@@ -36,7 +38,7 @@ constexpr uint64_t kTransferAfterUs = 2 * kSecond;  // of load
 constexpr uint32_t kModestRequests = 5;  // writes per second, and as many reads
 
 uint32_t HostsOfNeighbors(const WorkloadSpec& spec) {
-  return spec.Has("drains") ? 2 : 1;
+  return std::max(spec.Has("drains") ? 2U : 1U, spec.Get("deploys"));
 }
 
 class NeighborsWorkload : public ProgramWorkload {
@@ -50,10 +52,17 @@ class NeighborsWorkload : public ProgramWorkload {
                                /*spared=*/true);
     const bool* const hosted = AddHosts();
     Process next = first + 1 + HostsOfNeighbors(spec);
+    const bool deploys = spec.Has("deploys");
     const auto add = [&](NeighborLoad load) {
       const Process process = next++;
+      const bool* ready = hosted;
+      if (deploys && load.account == kModestAccount) {
+        load.actors = absl::StrCat(kGreedyAccount, "/", next, "/");
+        load.method = kNewerMethod;
+        ready = deploy_.has_new_host();
+      }
       return host->Add(process, std::make_unique<LoadingNeighbor>(
-                                    host, process, hosted, std::move(load)));
+                                    host, process, ready, std::move(load)));
     };
     modest_ = add({.account = kModestAccount,
                    .calls = spec.Get("modest_calls"),
@@ -93,7 +102,7 @@ class NeighborsWorkload : public ProgramWorkload {
       return {"neighbor_keeps_calls", "a request has outlived its deadline"};
     }
     for (const NeighborTraffic& one : modest_->traffic()) JudgeModest(one);
-    JudgeGreedyCalls();
+    spec_.Has("deploys") ? JudgeDeploy() : JudgeGreedyCalls();
     // Only the leader takes writes, but any node takes reads.
     JudgeQuota(OfGreedy(kWrites), /*nodes=*/1);
     JudgeQuota(OfGreedy(kReads), host_->cluster->size());
@@ -125,15 +134,18 @@ class NeighborsWorkload : public ProgramWorkload {
       options.actors.queued_bytes_max = size_t{spec_.Get("queued_kib")} << 10;
     }
     if (spec_.Has("handlers_read")) options.reading_prefix = kGreedyAccount;
-    const SharedHost* last = nullptr;
+    SharedHost* last = nullptr;
     for (uint32_t i = 1; i <= HostsOfNeighbors(spec_); ++i) {
-      if (i == 2) {
+      if (i == 2 && spec_.Has("drains")) {
         options.drains_after =
             raft::Micros(host_->scenario.config.length_us / 3);
       }
       last = host_->Add(first_ + i,
                         std::make_unique<SharedHost>(host_, first_ + i,
                                                      &has_accounts_, options));
+      if (!spec_.Has("deploys")) continue;
+      last->RunAsProgram("host", raft::Millis(10'000));
+      deploy_.Add(last);
     }
     return last->accepts();
   }
@@ -162,6 +174,15 @@ class NeighborsWorkload : public ProgramWorkload {
                         " of its ", modest.sent, " ", modest.name,
                         ", which is less than ", kModestKeepsPercent,
                         "%. The first one failed ", modest.first_failure));
+  }
+
+  void JudgeDeploy() {
+    host_->violations->Judged("deploy_keeps_calls");
+    for (const auto& calls : {modest_->traffic()[kCalls], OfGreedy(kCalls)}) {
+      if (calls.succeeded == calls.sent) continue;
+      return Report("deploy_keeps_calls",
+                    "a call failed during a deploy, " + calls.first_failure);
+    }
   }
 
   // A call may fail for its own account's permissions or quota, and with its
@@ -223,6 +244,7 @@ class NeighborsWorkload : public ProgramWorkload {
 
   // The cluster takes the secret of `admin` from its leader's configuration.
   void Administer() {
+    deploy_.Advance(greedy_.front()->elapsed_us());
     const std::optional<uint32_t> leader = host_->cluster->leader();
     if (!leader.has_value() || !administrator_->idle()) return;
     const std::string secret = ConfiguredSecret(host_->seed, *leader, 1);
@@ -274,7 +296,8 @@ class NeighborsWorkload : public ProgramWorkload {
                           {Right::kWrite, kSharedHosts},
                           {Right::kRead, kSharedNames}});
     for (const std::string name : {kGreedyAccount, kModestAccount}) {
-      create(name, {{Right::kCall, kSharedType, name + "/"},
+      const std::string owner = spec_.Has("deploys") ? kGreedyAccount : name;
+      create(name, {{Right::kCall, kSharedType, owner + "/"},
                     {Right::kCall, kSharedHosts},
                     {Right::kAdmin, kSharedNames, name + "/"}});
     }
@@ -292,6 +315,7 @@ class NeighborsWorkload : public ProgramWorkload {
   bool transferred_ = false;
   std::string secret_;  // of the administrator
   RequestProgram* administrator_ = nullptr;
+  RollingDeploy deploy_;
   std::vector<const LoadingNeighbor*> greedy_;
   const LoadingNeighbor* modest_ = nullptr;
 };
@@ -304,6 +328,9 @@ std::string WhyInvalidNeighbors(const Scenario& scenario,
   }
   if (spec.Has("transfers") && scenario.config.nodes == 1) {
     return "transfers needs a second node";
+  }
+  if (spec.Get("deploys") == 1 || (spec.Has("deploys") && spec.Has("drains"))) {
+    return "deploys needs at least 2 hosts, and excludes drains";
   }
   for (const char* name : {"threads", "processes", "keys", "modest_keys"}) {
     if (!spec.Has(name)) return absl::StrCat(name, " must be at least 1");
@@ -344,9 +371,13 @@ const bool kNeighborsWorkload = RegisterWorkload(
                 {"handlers_read"},  // those of greedy keys spend the host's
                                     // quota
                 {"drains"},         // a second host drains during the run
-                {"transfers"},      // the leader hands over under load
-                {"closed"},         // `anonymous` loses most permissions
-                                    // The greedy program:
+                             // So many hosts are replaced in turn. The modest
+                             // program calls their new method on the greedy
+                             // program's actors.
+                {"deploys", 0, 10},
+                {"transfers"},  // the leader hands over under load
+                {"closed"},     // `anonymous` loses most permissions
+                                // The greedy program:
                 {"processes", 1, 100},
                 {"calls", 0, 10'000},
                 {"work_ms", 0, 1'000},  // of a call's handler

@@ -588,6 +588,8 @@ BUGS = [
     # A modest program beside a greedy one.
     _bug("neighbors/host_pays_for_callers", "//registry/node:actor_work.cc",
          "neighbor_keeps_calls"),
+    _bug("neighbors/old_host_takes_actor_back", "//registry/actors:host_condition.cc",
+         "deploy_keeps_calls neighbor_keeps_calls"),
     _bug("neighbors/slow_call_pays_on_a_busy_host", "//registry/actors:thread_shares.cc",
          "neighbor_keeps_calls"),
     _bug("neighbors/turns_in_arrival_order",

@@ -62,6 +62,8 @@ concept CopiesState = requires(F handler) {
 
 // Declares a method's types once, for both callers and hosts:
 //   inline constexpr raregistry::Method<Edit, EditResult> kEdit{"edit"};
+// Either type can be void. A caller then omits the request, or passes {} if
+// other arguments follow, and the handler has no parameter for it.
 template <typename Request, typename Response>
 struct Method {
   std::string_view name;  // 1 to 64 bytes
@@ -93,7 +95,7 @@ struct Outgoing {
   std::string method = {};
   std::string request = {};
   std::chrono::milliseconds delay = {};
-  bool encoded = true;                            // if false, the write fails
+  bool encoded = true;  // if false, the write fails, and `request` says why
   std::chrono::system_clock::time_point at = {};  // of kSetTimerAt
 };
 
@@ -119,7 +121,8 @@ class WriteContext : public ActorContext {
   template <typename Request, typename Response>
   void Send(std::string_view type, std::string_view to,
             Method<Request, Response> method,
-            const std::type_identity_t<Request>& request,
+            const internal::OrNothing<Request>& request =
+                internal::NoRequest<Request>(),
             std::chrono::milliseconds delay = {}) {
     Add({.type = std::string(type), .key = std::string(to), .delay = delay},
         method.name, request);
@@ -128,7 +131,7 @@ class WriteContext : public ActorContext {
   // which has 1 to 64 bytes.
   template <typename Request, typename Response>
   void SetTimer(std::string_view name, Method<Request, Response> method,
-                const std::type_identity_t<Request>& request,
+                const internal::OrNothing<Request>& request,
                 std::chrono::milliseconds delay) {
     Add({.kind = Outgoing::Kind::kSetTimer,
          .timer = std::string(name),
@@ -140,7 +143,7 @@ class WriteContext : public ActorContext {
   //   context.SetTimerAt("tick", kTick, {}, context.NextPeriod(2s));
   template <typename Request, typename Response>
   void SetTimerAt(std::string_view name, Method<Request, Response> method,
-                  const std::type_identity_t<Request>& request, Time at) {
+                  const internal::OrNothing<Request>& request, Time at) {
     Add({.kind = Outgoing::Kind::kSetTimerAt,
          .timer = std::string(name),
          .at = at},
@@ -400,7 +403,8 @@ class Actors {
   //   be decoded has this code too.
   template <typename Request, typename Response>
   Result<Response> Call(std::string_view key, Method<Request, Response> method,
-                        const std::type_identity_t<Request>& request,
+                        const internal::OrNothing<Request>& request =
+                            internal::NoRequest<Request>(),
                         Timeout timeout = {}) const;
   Result<std::string> Call(std::string_view key, std::string_view method,
                            std::string_view request = {},
@@ -411,7 +415,7 @@ class Actors {
   template <typename Request, typename Response>
   void CallThen(
       std::string_view key, Method<Request, Response> method,
-      const std::type_identity_t<Request>& request,
+      const internal::OrNothing<Request>& request,
       std::type_identity_t<std::function<void(Result<Response>)>> then,
       Timeout timeout = {}) const;
   void CallThen(std::string_view key, std::string_view method,
@@ -424,7 +428,7 @@ class Actors {
   template <typename Request, typename Response>
   std::vector<Result<Response>> CallEach(
       Method<Request, Response> method,
-      const std::vector<std::pair<std::string, std::type_identity_t<Request>>>&
+      const std::vector<std::pair<std::string, internal::OrNothing<Request>>>&
           calls,
       Timeout timeout = {}) const;
   std::vector<Result<std::string>> CallEach(
@@ -447,13 +451,14 @@ class Actors {
   template <typename Request, typename Response, typename F>
   Subscription<Response> Watch(std::string_view key,
                                Method<Request, Response> method,
-                               const std::type_identity_t<Request>& request,
+                               const internal::OrNothing<Request>& request,
                                F each) const;
   // Without a callback, Subscription::NextThen gets the results.
   template <typename Request, typename Response>
-  Subscription<Response> Watch(
-      std::string_view key, Method<Request, Response> method,
-      const std::type_identity_t<Request>& request) const;
+  Subscription<Response> Watch(std::string_view key,
+                               Method<Request, Response> method,
+                               const internal::OrNothing<Request>& request =
+                                   internal::NoRequest<Request>()) const;
   template <typename F>
   Subscription<std::string> Watch(std::string_view key, std::string_view method,
                                   std::string_view request, F each) const;
@@ -470,7 +475,8 @@ class Actors {
   template <typename Request, typename Response>
   [[nodiscard]] Error Send(std::string_view key,
                            Method<Request, Response> method,
-                           const std::type_identity_t<Request>& request,
+                           const internal::OrNothing<Request>& request =
+                               internal::NoRequest<Request>(),
                            std::chrono::milliseconds delay = {}) const;
   [[nodiscard]] Error Send(std::string_view key, std::string_view method,
                            std::string_view request = {},
@@ -480,7 +486,7 @@ class Actors {
   // that are sent concurrently can be stored in any order.
   template <typename Request, typename Response>
   void SendThen(std::string_view key, Method<Request, Response> method,
-                const std::type_identity_t<Request>& request,
+                const internal::OrNothing<Request>& request,
                 std::function<void(Error)> then,
                 std::chrono::milliseconds delay = {}) const;
   void SendThen(std::string_view key, std::string_view method,
@@ -490,7 +496,8 @@ class Actors {
   template <typename Request, typename Response>
   [[nodiscard]] Result<uint64_t> SendWithId(
       std::string_view key, Method<Request, Response> method,
-      const std::type_identity_t<Request>& request,
+      const internal::OrNothing<Request>& request =
+          internal::NoRequest<Request>(),
       std::chrono::milliseconds delay = {}) const;
   [[nodiscard]] Result<uint64_t> SendWithId(
       std::string_view key, std::string_view method,

@@ -6,12 +6,11 @@
 
 #include <raregistry/actors.h>
 #include <raregistry/actors_exports.h>
+#include <raregistry/handlers_inline.h>
 
 #include <chrono>
-#include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <exception>
 #include <functional>
 #include <memory>
 #include <string>
@@ -25,178 +24,36 @@ inline namespace v1 {
 
 namespace internal {
 
-// No exception crosses the library boundary.
-template <typename F>
-void Catching([[maybe_unused]] Invocation* invocation, F function) noexcept {
-#if defined(__cpp_exceptions)
-  try {
-    function();
-  } catch (const std::exception& error) {
-    SetFailed(invocation, error.what());
-  } catch (...) {
-    SetFailed(invocation, "an exception that is not a std::exception");
-  }
-#else
-  function();
-#endif
-}
-
-inline ActorContext ContextOf(const Invocation* invocation) {
-  return {.key = KeyOf(invocation),
-          .token = ActivationTokenOf(invocation),
-          .call_id = CallIdOf(invocation)};
-}
-
-template <typename T>
-inline constexpr const char* kCodecHint =
-    HasStreams<T> ? " (required fields must be set, and strings must be UTF-8)"
-                  : "";
-
-// Protobuf encodes a string that is not UTF-8, but cannot decode it. With
-// `kVerify`, such a response or message is refused before the commit.
-template <bool kVerify, typename T>
-bool Encode(const T& value, std::string* bytes) {
-  if (!CodecOf<T>::Encode(value, bytes)) return false;
-  if constexpr (kVerify && HasStreams<T> && HasBuiltInCodec<T>) {
-    T copy;
-    return CodecOf<T>::Decode(*bytes, &copy);
-  }
-  return true;
-}
-
-template <bool kVerify, typename T>
-void Output(Invocation* invocation, const T& value, std::string_view failure) {
-  if constexpr (std::same_as<T, std::string>) {
-    SetOutput(invocation, value);
-  } else if (std::string bytes; internal::Encode<kVerify>(value, &bytes)) {
-    SetOutput(invocation, bytes);
+// `undecodable` turns a codec's failure into the Error.
+template <typename Response, typename F>
+Result<Response> ToResponse(std::string_view bytes, F undecodable) {
+  if constexpr (std::is_void_v<Response>) {
+    return {};
   } else {
-    SetFailed(invocation, std::string(failure) + kCodecHint<T>);
-  }
-}
-
-template <typename State>
-void OutputState(Invocation* invocation, const State& state) {
-  if constexpr (HasBuiltInCodec<State>) {
-    if (CodecOf<State>::IsDefault(state)) return SetOutput(invocation, "");
-  }
-  internal::Output<false>(invocation, state, "the state cannot be encoded");
-}
-
-template <typename Response, bool kWrites, typename F, typename... Arguments>
-void Respond(Invocation* invocation, const F& handler,
-             Arguments&... arguments) {
-  static_assert(std::invocable<const F&, Arguments&...>,
-                "A handler takes (State&, const Request&), optionally followed "
-                "by const ActorContext& or WriteContext&. A Read handler takes "
-                "const State&. A handler cannot be mutable.");
-  constexpr std::string_view kFailure = "the response cannot be encoded";
-  if constexpr (std::is_void_v<std::invoke_result_t<const F&, Arguments&...>>) {
-    std::invoke(handler, arguments...);
-    internal::Output<false>(invocation, Response(), kFailure);
-  } else {
-    internal::Output<kWrites, Response>(
-        invocation, std::invoke(handler, arguments...), kFailure);
-  }
-}
-
-inline void DescribeRun(const Invocation* invocation, WriteContext* context) {
-  using std::chrono::microseconds;
-  const int64_t now = ClusterTimeOf(invocation);
-  context->failures = FailuresOf(invocation);
-  context->due = WriteContext::Time(microseconds(DueTimeOf(invocation, now)));
-  context->now = WriteContext::Time(microseconds(now));
-}
-
-inline void AddAllOutgoing(Invocation* invocation,
-                           const WriteContext& context) {
-  for (const Outgoing& next : context.outgoing()) {
-    if (!next.encoded) {
-      return SetFailed(invocation,
-                       "a message or timer is invalid: its request "
-                       "cannot be encoded");
+    Response response{};
+    if (const auto why = TryDecode(bytes, &response)) {
+      return undecodable(
+          "its response cannot be decoded" + *why +
+          ". Check that the caller and the host declare the same Method");
     }
-    if (next.kind == Outgoing::Kind::kSetTimerAt) {
-      const auto at = std::chrono::ceil<std::chrono::microseconds>(next.at);
-      AddTimerAt(invocation, next.timer, next.method, next.request,
-                 at.time_since_epoch().count());
-    } else {
-      AddOutgoing(invocation, static_cast<int>(next.kind), next.type, next.key,
-                  next.timer, next.method, next.request, next.delay.count());
-    }
+    return response;
   }
-}
-
-// `State` is const for a read.
-template <typename State, typename Request, typename Response,
-          bool kMaySend = false, typename F>
-StateFunction WrapHandler(F handler) {
-  return [handler = std::move(handler)](void* erased, Invocation* invocation) {
-    Catching(invocation, [&] {
-      State& state = *static_cast<State*>(erased);
-      Request request{};
-      if (!CodecOf<Request>::Decode(InputOf(invocation), &request)) {
-        return SetNotRun(
-            invocation,
-            std::string("the request cannot be decoded") + kCodecHint<Request>);
-      }
-      if constexpr (std::invocable<const F&, State&, Request&,
-                                   const ActorContext&>) {
-        const ActorContext context = ContextOf(invocation);
-        internal::Respond<Response, !std::is_const_v<State>>(
-            invocation, handler, state, request, context);
-      } else if constexpr (std::invocable<const F&, State&, Request&,
-                                          WriteContext&>) {
-        static_assert(kMaySend,
-                      "Only a durable Write handler can take WriteContext&.");
-        WriteContext context(ContextOf(invocation));
-        DescribeRun(invocation, &context);
-        internal::Respond<Response, true>(invocation, handler, state, request,
-                                          context);
-        AddAllOutgoing(invocation, context);
-      } else {
-        internal::Respond<Response, !std::is_const_v<State>>(
-            invocation, handler, state, request);
-      }
-    });
-  };
-}
-
-template <typename State, bool kDurable>
-std::shared_ptr<void> MakeState(Invocation* invocation) {
-  std::shared_ptr<State> state;
-  Catching(invocation, [&] {
-    state = std::make_shared<State>();
-    if constexpr (kDurable) {
-      const std::string_view bytes = InputOf(invocation);
-      if (!bytes.empty() && !CodecOf<State>::Decode(bytes, state.get())) {
-        SetFailed(invocation, std::string("the state cannot be decoded") +
-                                  kCodecHint<State>);
-      }
-    }
-  });
-  return state;
 }
 
 template <typename Response>
 Result<Response> DecodeResponse(const Result<std::string>& bytes) {
   if (!bytes) return bytes.error();
-  Response response{};
-  if (CodecOf<Response>::Decode(*bytes, &response)) return response;
-  return Error{
-      .code = Code::kOutcomeUnknown,
-      .message =
-          std::string("The call ran, but its response cannot be decoded") +
-          kCodecHint<Response> +
-          ". Check that the caller and the host declare the same Method."};
+  return ToResponse<Response>(*bytes, [](const std::string& why) {
+    return Error{.code = Code::kOutcomeUnknown,
+                 .message = "The call ran, but " + why + "."};
+  });
 }
 
-template <typename Request>
-Error CannotEncode(const std::string& what = "call") {
+inline Error NotEncoded(const std::string& what, const std::string& failure) {
   return {.code = Code::kInvalid,
           .message = "The " + what +
                      " was not sent, because its request cannot be encoded" +
-                     kCodecHint<Request> + "."};
+                     failure + "."};
 }
 
 inline std::shared_ptr<Registry> OpenUnique(Client* client,
@@ -217,7 +74,10 @@ template <typename Request>
 void WriteContext::Add(Outgoing next, std::string_view method,
                        const Request& request) {
   next.method = method;
-  next.encoded = internal::Encode<true>(request, &next.request);
+  if (auto failure = internal::TryEncode<true>(request, &next.request)) {
+    next.encoded = false;
+    next.request = *std::move(failure);
+  }
   outgoing_.push_back(std::move(next));
 }
 
@@ -327,11 +187,11 @@ ActorHost Actors::Host(ActorType<State, kDurable> type,
 template <typename Request, typename Response>
 Result<Response> Actors::Call(std::string_view key,
                               Method<Request, Response> method,
-                              const std::type_identity_t<Request>& request,
+                              const internal::OrNothing<Request>& request,
                               Timeout timeout) const {
   std::string bytes;
-  if (!internal::CodecOf<Request>::Encode(request, &bytes)) {
-    return internal::CannotEncode<Request>();
+  if (const auto failure = internal::TryEncode<false>(request, &bytes)) {
+    return internal::NotEncoded("call", *failure);
   }
   return internal::DecodeResponse<Response>(
       Call(key, method.name, bytes, timeout));
@@ -340,14 +200,14 @@ Result<Response> Actors::Call(std::string_view key,
 template <typename Request, typename Response>
 void Actors::CallThen(
     std::string_view key, Method<Request, Response> method,
-    const std::type_identity_t<Request>& request,
+    const internal::OrNothing<Request>& request,
     std::type_identity_t<std::function<void(Result<Response>)>> then,
     Timeout timeout) const {
   std::string bytes;
-  if (!internal::CodecOf<Request>::Encode(request, &bytes)) {
+  if (const auto failure = internal::TryEncode<false>(request, &bytes)) {
     if (!then) return;
-    auto refuse = [then = std::move(then)](const auto&) {
-      then(internal::CannotEncode<Request>());
+    auto refuse = [then = std::move(then), failure](const auto&) {
+      then(internal::NotEncoded("call", *failure));
     };
     // The library sends nothing for an empty key, but limits endless retries.
     if (client_closed()) {
@@ -367,19 +227,21 @@ void Actors::CallThen(
 template <typename Request, typename Response>
 std::vector<Result<Response>> Actors::CallEach(
     Method<Request, Response> method,
-    const std::vector<std::pair<std::string, std::type_identity_t<Request>>>&
+    const std::vector<std::pair<std::string, internal::OrNothing<Request>>>&
         calls,
     Timeout timeout) const {
   std::vector<std::pair<std::string, std::string>> encoded;
   std::vector<size_t> positions;
   std::vector<Result<Response>> results;
   for (const auto& [key, request] : calls) {
-    if (std::string bytes;
-        internal::CodecOf<Request>::Encode(request, &bytes)) {
+    std::string bytes;
+    const auto failure = internal::TryEncode<false>(request, &bytes);
+    if (!failure) {
       encoded.emplace_back(key, std::move(bytes));
       positions.push_back(results.size());
     }
-    results.emplace_back(internal::CannotEncode<Request>());
+    results.emplace_back(failure ? internal::NotEncoded("call", *failure)
+                                 : Error());
   }
   const auto responses = CallEach(method.name, encoded, timeout);
   for (size_t i = 0; i < responses.size(); ++i) {
@@ -412,11 +274,11 @@ inline std::vector<Result<std::string>> Actors::CallEach(
 
 template <typename Request, typename Response>
 Error Actors::Send(std::string_view key, Method<Request, Response> method,
-                   const std::type_identity_t<Request>& request,
+                   const internal::OrNothing<Request>& request,
                    std::chrono::milliseconds delay) const {
   std::string bytes;
-  if (!internal::Encode<true>(request, &bytes)) {
-    return internal::CannotEncode<Request>("message");
+  if (const auto failure = internal::TryEncode<true>(request, &bytes)) {
+    return internal::NotEncoded("message", *failure);
   }
   return Send(key, method.name, bytes, delay);
 }
@@ -431,14 +293,16 @@ inline Error Actors::Send(std::string_view key, std::string_view method,
 
 template <typename Request, typename Response>
 void Actors::SendThen(std::string_view key, Method<Request, Response> method,
-                      const std::type_identity_t<Request>& request,
+                      const internal::OrNothing<Request>& request,
                       std::function<void(Error)> then,
                       std::chrono::milliseconds delay) const {
-  if (std::string bytes; internal::Encode<true>(request, &bytes)) {
+  std::string bytes;
+  const auto failure = internal::TryEncode<true>(request, &bytes);
+  if (!failure) {
     SendThen(key, method.name, bytes, std::move(then), delay);
   } else if (then) {
-    auto refuse = [then = std::move(then)](const Error&) {
-      then(internal::CannotEncode<Request>("message"));
+    auto refuse = [then = std::move(then), failure](const Error&) {
+      then(internal::NotEncoded("message", *failure));
     };
     // As in CallThen.
     if (client_closed()) {
@@ -459,13 +323,13 @@ inline void Actors::SendThen(std::string_view key, std::string_view method,
 }
 
 template <typename Request, typename Response>
-Result<uint64_t> Actors::SendWithId(
-    std::string_view key, Method<Request, Response> method,
-    const std::type_identity_t<Request>& request,
-    std::chrono::milliseconds delay) const {
+Result<uint64_t> Actors::SendWithId(std::string_view key,
+                                    Method<Request, Response> method,
+                                    const internal::OrNothing<Request>& request,
+                                    std::chrono::milliseconds delay) const {
   std::string bytes;
-  if (!internal::Encode<true>(request, &bytes)) {
-    return internal::CannotEncode<Request>("message");
+  if (const auto failure = internal::TryEncode<true>(request, &bytes)) {
+    return internal::NotEncoded("message", *failure);
   }
   return SendWithId(key, method.name, bytes, delay);
 }

@@ -59,10 +59,11 @@ inline namespace async2 {
 
 // Actors::Call.
 template <typename Request, typename Response, typename Token = Await>
-auto AsyncCallWithin(Timeout timeout, Actors actors, std::string_view key,
-                     Method<Request, Response> method,
-                     std::type_identity_t<Request> request,
-                     Token&& token = {}) {
+auto AsyncCallWithin(
+    Timeout timeout, Actors actors, std::string_view key,
+    Method<Request, Response> method,
+    internal::OrNothing<Request> request = internal::NoRequest<Request>(),
+    Token&& token = {}) {
   return internal::Async<Result<Response>>(
       [timeout, actors = std::move(actors), key = std::string(key),
        name = std::string(method.name),
@@ -73,9 +74,10 @@ auto AsyncCallWithin(Timeout timeout, Actors actors, std::string_view key,
       Code::kOutcomeUnknown, std::forward<Token>(token));
 }
 template <typename Request, typename Response, typename Token = Await>
-auto AsyncCall(Actors actors, std::string_view key,
-               Method<Request, Response> method,
-               std::type_identity_t<Request> request, Token&& token = {}) {
+auto AsyncCall(
+    Actors actors, std::string_view key, Method<Request, Response> method,
+    internal::OrNothing<Request> request = internal::NoRequest<Request>(),
+    Token&& token = {}) {
   return AsyncCallWithin({}, std::move(actors), key, method, std::move(request),
                          std::forward<Token>(token));
 }
@@ -116,10 +118,11 @@ auto AsyncCall(UniqueRegistry servers, std::string_view key,
 
 // Actors::Send.
 template <typename Request, typename Response, typename Token = Await>
-auto AsyncSendWithin(Timeout timeout, Actors actors, std::string_view key,
-                     Method<Request, Response> method,
-                     std::type_identity_t<Request> request,
-                     Token&& token = {}) {
+auto AsyncSendWithin(
+    Timeout timeout, Actors actors, std::string_view key,
+    Method<Request, Response> method,
+    internal::OrNothing<Request> request = internal::NoRequest<Request>(),
+    Token&& token = {}) {
   return internal::Async<Error>(
       [timeout, actors = std::move(actors), key = std::string(key),
        name = std::string(method.name),
@@ -130,9 +133,10 @@ auto AsyncSendWithin(Timeout timeout, Actors actors, std::string_view key,
       Code::kOutcomeUnknown, std::forward<Token>(token));
 }
 template <typename Request, typename Response, typename Token = Await>
-auto AsyncSend(Actors actors, std::string_view key,
-               Method<Request, Response> method,
-               std::type_identity_t<Request> request, Token&& token = {}) {
+auto AsyncSend(
+    Actors actors, std::string_view key, Method<Request, Response> method,
+    internal::OrNothing<Request> request = internal::NoRequest<Request>(),
+    Token&& token = {}) {
   return AsyncSendWithin({}, std::move(actors), key, method, std::move(request),
                          std::forward<Token>(token));
 }

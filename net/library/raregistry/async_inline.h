@@ -96,8 +96,8 @@ struct AsyncStart {
                    std::string_view method, const Request& request,
                    Timeout timeout, ErrorThen then) {
     std::string bytes;
-    if (!internal::Encode<true>(request, &bytes)) {
-      return then(CannotEncode<Request>("message"));
+    if (const auto failure = TryEncode<true>(request, &bytes)) {
+      return then(NotEncoded("message", *failure));
     }
     SendToActorThenFor(actors.registry_.get(), key, method, bytes, /*delay=*/0,
                        Milliseconds(timeout), &TellError,

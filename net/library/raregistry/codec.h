@@ -9,7 +9,9 @@
 #include <climits>
 #include <concepts>
 #include <cstddef>
+#include <exception>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -67,6 +69,20 @@ class SizedOutput final : public Stream {
 
 struct MissingCodec {};
 
+// Marks JsonCodec (json.h).
+template <typename T>
+struct JsonCodecMark {};
+
+// Stands for `void` as a request or a response.
+struct Nothing {};
+template <typename T>
+using OrNothing = std::conditional_t<std::is_void_v<T>, Nothing, T>;
+template <typename T>
+Nothing NoRequest() {
+  static_assert(std::is_void_v<T>, "This method needs a request.");
+  return {};
+}
+
 template <typename T>
 struct NumberCodec : BuiltInCodec<T> {
   // Plain char is signed on x86-64 and unsigned on AArch64.
@@ -106,9 +122,9 @@ struct NumberCodec : BuiltInCodec<T> {
 
 }  // namespace internal
 
-// Strings, numbers and Protobuf messages have codecs. For another type, or
-// another encoding, specialize this template with the functions Encode and
-// Decode.
+// Strings, numbers and Protobuf messages have codecs, and <raregistry/json.h>
+// adds JSON. For another type, or another encoding, specialize this template
+// with the functions Encode and Decode. To fail, they return false or throw.
 //
 // A new actor's state is T(). A state that encodes to no bytes is not stored,
 // and is read back as T(). With the built-in codecs, `state = {}` thus deletes
@@ -128,6 +144,18 @@ struct Codec<std::string> {
   }
   static bool Decode(std::string_view bytes, std::string* value) {
     *value = bytes;
+    return true;
+  }
+};
+
+// It ignores any bytes, so that a later release can add a request or response.
+template <>
+struct Codec<internal::Nothing> {
+  static bool Encode(internal::Nothing /*value*/, std::string* bytes) {
+    bytes->clear();
+    return true;
+  }
+  static bool Decode(std::string_view /*bytes*/, internal::Nothing* /*value*/) {
     return true;
   }
 };
@@ -166,8 +194,8 @@ namespace internal {
 template <typename T>
 struct CheckedCodec : std::type_identity<Codec<T>> {
   static_assert(!std::is_base_of_v<MissingCodec, Codec<T>>,
-                "This type has no codec. Use std::string, a number or a "
-                "Protobuf message, or specialize raregistry::Codec<T> with "
+                "This type has no codec. Use std::string, a number, a Protobuf "
+                "message or JsonCodec, or specialize raregistry::Codec<T> with "
                 "`static bool Encode(const T&, std::string*)` and `static bool "
                 "Decode(std::string_view, T*)`.");
 };
@@ -175,6 +203,56 @@ template <typename T>
 using CodecOf = typename CheckedCodec<T>::type;
 template <typename T>
 concept HasBuiltInCodec = std::is_base_of_v<BuiltInCodec<T>, Codec<T>>;
+template <typename T>
+concept HasJsonCodec = std::is_base_of_v<JsonCodecMark<T>, Codec<T>>;
+
+// The hint for a codec that has returned false.
+template <typename T>
+inline constexpr const char* kCodecHint =
+    HasStreams<T> ? " (required fields must be set, and strings must be UTF-8)"
+                  : "";
+
+// Absent if a codec has succeeded. Otherwise it continues the error's message.
+using CodecFailure = std::optional<std::string>;
+
+template <typename T, typename F>
+CodecFailure RunCodec(F function) {
+#if defined(__cpp_exceptions)
+  try {
+    if (function()) return std::nullopt;
+  } catch (const std::exception& error) {
+    // The text may quote the whole input.
+    return " (" + std::string(std::string_view(error.what()).substr(0, 500)) +
+           ")";
+  } catch (...) {
+    return " (its codec threw an exception)";
+  }
+#else
+  if (function()) return std::nullopt;
+#endif
+  return kCodecHint<T>;
+}
+
+template <typename T>
+CodecFailure TryDecode(std::string_view bytes, T* value) {
+  return RunCodec<T>([&] { return CodecOf<T>::Decode(bytes, value); });
+}
+
+// Protobuf encodes a string that is not UTF-8, but cannot decode it, and JSON
+// has similar cases. With `kVerify`, such a response or message is refused
+// before the commit.
+template <bool kVerify, typename T>
+CodecFailure TryEncode(const T& value, std::string* bytes) {
+  return RunCodec<T>([&]() -> bool {
+    if (!CodecOf<T>::Encode(value, bytes)) return false;
+    if constexpr (kVerify &&
+                  ((HasStreams<T> && HasBuiltInCodec<T>) || HasJsonCodec<T>)) {
+      T copy{};
+      return CodecOf<T>::Decode(*bytes, &copy);
+    }
+    return true;
+  });
+}
 }  // namespace internal
 
 }  // namespace v1

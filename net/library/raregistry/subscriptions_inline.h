@@ -24,18 +24,16 @@ template <typename Response>
 Result<Response> ResultOfWatch(Delivery* delivery) {
   const Answer* answer = AnswerOf(delivery);
   if (CodeOf(answer) != static_cast<int>(Code::kOk)) return ToError(answer);
-  Response response{};
-  if (CodecOf<Response>::Decode(MessageOf(answer), &response)) return response;
-  return ToError(EndSubscription(
-      delivery, std::string("its response cannot be decoded") +
-                    kCodecHint<Response> +
-                    ". Check that the caller and the host declare the same "
-                    "Method"));
+  return ToResponse<Response>(MessageOf(answer), [&](const std::string& why) {
+    return ToError(EndSubscription(delivery, why));
+  });
 }
 
+// Returns the failure, or an empty string.
 template <typename Request>
-std::string UnencodableRequest() {
-  return std::string("its request cannot be encoded") + kCodecHint<Request>;
+std::string EncodeWatched(const Request& request, std::string* bytes) {
+  const auto failure = TryEncode<false>(request, bytes);
+  return failure ? "its request cannot be encoded" + *failure : "";
 }
 
 template <typename Request, typename Response, typename F>
@@ -50,11 +48,8 @@ struct Subscriber {
   struct RequestChange {
     ~RequestChange() {
       std::string bytes;
-      if (CodecOf<Request>::Encode(request, &bytes)) {
-        SetRequest(delivery, bytes, "");
-      } else {
-        SetRequest(delivery, "", UnencodableRequest<Request>());
-      }
+      const std::string failure = EncodeWatched(request, &bytes);
+      SetRequest(delivery, failure.empty() ? bytes : "", failure);
     }
     Delivery* delivery;
     const Request& request;
@@ -82,9 +77,7 @@ std::shared_ptr<Subscription> SubscribeShared(Registry* registry,
                                               void (*each)(void*, Delivery*),
                                               std::shared_ptr<void> context) {
   std::string bytes;
-  const std::string failure = CodecOf<Request>::Encode(request, &bytes)
-                                  ? ""
-                                  : UnencodableRequest<Request>();
+  const std::string failure = EncodeWatched(request, &bytes);
   return {Subscribe(registry, key, method, bytes, failure, each,
                     std::move(context)),
           [](Subscription* subscription) { Close(subscription); }};
@@ -113,11 +106,12 @@ void Subscription<Response>::NextThen(
 template <typename Request, typename Response, typename F>
 Subscription<Response> Actors::Watch(
     std::string_view key, Method<Request, Response> method,
-    const std::type_identity_t<Request>& request, F each) const {
+    const internal::OrNothing<Request>& request, F each) const {
   if constexpr (requires(F function) { function.target_type(); }) {
     if (!each) return Watch(key, method, request);
   }
-  using Subscriber = internal::Subscriber<Request, Response, F>;
+  using Subscriber =
+      internal::Subscriber<internal::OrNothing<Request>, Response, F>;
   Subscription<Response> subscription;
   subscription.subscription_ = internal::SubscribeShared(
       registry_.get(), key, method.name, request, &Subscriber::Tell,
@@ -128,7 +122,7 @@ Subscription<Response> Actors::Watch(
 template <typename Request, typename Response>
 Subscription<Response> Actors::Watch(
     std::string_view key, Method<Request, Response> method,
-    const std::type_identity_t<Request>& request) const {
+    const internal::OrNothing<Request>& request) const {
   Subscription<Response> subscription;
   subscription.subscription_ = internal::SubscribeShared(
       registry_.get(), key, method.name, request, nullptr, nullptr);

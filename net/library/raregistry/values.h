@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <iosfwd>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,7 +17,14 @@
 namespace raregistry {
 inline namespace v1 {
 
+template <typename T>
+class Result;
+
 namespace internal {
+template <typename T>
+inline constexpr bool kIsResult = false;
+template <typename T>
+inline constexpr bool kIsResult<Result<T>> = true;
 template <typename T>
 concept Number =
     std::integral<T> && !std::same_as<T, bool> && !std::same_as<T, char>;
@@ -99,10 +107,24 @@ struct Error {
   // kUnavailable or kWaiting if Start or Standby could not open a session.
   bool permission_denied = false;
   // If an actor's handler refused the call, the text of its exception. `code`
-  // is then kInvalid.
+  // is then kInvalid, or kOutcomeUnknown for a Refusal in a volatile Write.
   std::optional<std::string> refusal = {};
+  // The two parts of a Refusal. For any other exception the code is empty, and
+  // the text is `refusal`. Without an exception, both are empty.
+  std::string refusal_code() const;
+  std::string refusal_text() const;
   // Prints one line. Special bytes in a name are escaped.
   friend std::ostream& operator<<(std::ostream&, const Error&);
+};
+
+// An actor's handler throws this to say no, for example because a seat is
+// taken. It has the effects of any exception, but in a call it is no failure
+// for the metrics, the reports or `registryctl top`.
+class Refusal : public std::runtime_error {
+ public:
+  // `code` has 1 to 64 letters, digits, '_', '-' and '.'. With any other code,
+  // this is an ordinary exception whose text says so.
+  explicit Refusal(std::string_view code, std::string_view text = {});
 };
 
 // Contains either a value or an Error. Accessing the value of a failed Result
@@ -123,6 +145,26 @@ class [[nodiscard]] Result {
  private:
   std::variant<T, Error> either_;
 };
+
+// The result of a method without a response.
+template <>
+class [[nodiscard]] Result<void> {
+ public:
+  Result() = default;
+  Result(Error error) : error_(std::move(error)) {}
+
+  explicit operator bool() const { return !error_.has_value(); }
+  Error error() const { return error_.value_or(Error()); }
+
+ private:
+  std::optional<Error> error_;
+};
+
+// Prints the error or the value, or "ok" if the value cannot be printed. A
+// program's own operator for Result takes precedence.
+template <typename R>
+requires internal::kIsResult<R> std::ostream& operator<<(std::ostream& out,
+                                                         const R& result);
 
 // Why a registration was removed. After kDisconnected and kLeaseRanOut, the
 // holder has either exited or is still running without contact to the cluster.

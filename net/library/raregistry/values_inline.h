@@ -68,6 +68,39 @@ inline Change ToChange(const Answer* answer) {
   return change;
 }
 
+// FORMAT: the text of a Refusal is "refused(CODE): TEXT".
+inline constexpr std::string_view kBeforeRefusalCode = "refused(";
+inline constexpr std::string_view kAfterRefusalCode = "): ";
+
+inline bool IsRefusalCode(std::string_view code) {
+  return !code.empty() && code.size() <= 64 &&
+         code.find_first_not_of(
+             "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+             "0123456789_-.") == std::string_view::npos;
+}
+
+inline std::string TextOfRefusal(std::string_view code, std::string_view text) {
+  std::string all(IsRefusalCode(code)
+                      ? kBeforeRefusalCode
+                      : "the code of a Refusal needs 1 to 64 letters, digits, "
+                        "'_', '-' or '.' (");
+  return all.append(code).append(kAfterRefusalCode).append(text);
+}
+
+// Returns the code and the text.
+inline std::pair<std::string_view, std::string_view> SplitRefusal(
+    std::string_view all) {
+  const size_t end = all.find(kAfterRefusalCode);
+  if (all.starts_with(kBeforeRefusalCode) && end != std::string_view::npos) {
+    const std::string_view code =
+        all.substr(0, end).substr(kBeforeRefusalCode.size());
+    if (IsRefusalCode(code)) {
+      return {code, all.substr(end + kAfterRefusalCode.size())};
+    }
+  }
+  return {"", all};
+}
+
 inline bool IsOk(const AnswerPtr& answer) {
   return CodeOf(answer.get()) == static_cast<int>(Code::kOk);
 }
@@ -116,6 +149,16 @@ inline Data ToData(const Value& value, const std::string& text) {
   return {text, value.number(), value != Value(text)};
 }
 }  // namespace internal
+
+inline Refusal::Refusal(std::string_view code, std::string_view text)
+    : std::runtime_error(internal::TextOfRefusal(code, text)) {}
+
+inline std::string Error::refusal_code() const {
+  return refusal ? std::string(internal::SplitRefusal(*refusal).first) : "";
+}
+inline std::string Error::refusal_text() const {
+  return refusal ? std::string(internal::SplitRefusal(*refusal).second) : "";
+}
 
 inline std::ostream& operator<<(std::ostream& out, const Error& error) {
   internal::PrintLine(out, error.message);
@@ -166,6 +209,18 @@ T Result<T>::operator*() && {
 template <typename T>
 Error Result<T>::error() const {
   return *this ? Error() : std::get<1>(either_);
+}
+
+template <typename R>
+requires internal::kIsResult<R> std::ostream& operator<<(std::ostream& out,
+                                                         const R& result) {
+  if (!result) return out << result.error();
+  if constexpr (requires { out << *result; }) {
+    out << *result;
+  } else {
+    internal::Print(out, "ok");
+  }
+  return out;
 }
 
 }  // namespace v1

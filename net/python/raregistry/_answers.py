@@ -12,6 +12,9 @@ Value = Union[int, str]
 Json = dict[str, Any]
 
 
+_CODED_REFUSAL = re.compile(r"\Arefused\(([A-Za-z0-9_.-]{1,64})\): ")
+
+
 def hide_secrets(text: str) -> str:
     """Masks secrets, because a message may quote a misplaced secret argument."""
     return re.sub("rr_[0-9a-f]{24,}", "rr_...", text)
@@ -39,6 +42,17 @@ class Error(Exception):
         self.name = name
         self.holder = holder
         self.detail = detail
+
+    @property
+    def refusal_code(self) -> str:
+        """The code with which an actor's handler refused the call, or "" if none."""
+        found = _CODED_REFUSAL.match(self.detail)
+        return found[1] if found else ""
+
+    @property
+    def refusal_text(self) -> str:
+        """`detail` without the code of a refusal."""
+        return _CODED_REFUSAL.sub("", self.detail, count=1)
 
 
 class NotFound(Error, LookupError):

@@ -116,6 +116,13 @@ std::string FinalChecks::WhyUnbalanced() const {
     if (holders.empty() || context_->messages.IsOfTake(holders[0].revision)) {
       continue;
     }
+    // No host hands an actor over to a host that has fewer methods.
+    if (std::ranges::any_of(hosts, [&](const registry::ListedHost& host) {
+          return host.process.session == holders[0].pid.session &&
+                 first->LacksMethodOf(host);
+        })) {
+      continue;
+    }
     context_->world->violations->Judged("balanced");
     if (holders[0].pid.session != first->process.session) {
       return key + " is not on the host that ranks first for it";

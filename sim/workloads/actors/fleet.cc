@@ -90,7 +90,7 @@ size_t Fleet::AddHost(const HostOptions& options) {
                             .type = "t",
                             .durable = options.durable,
                             .max_active = options.max_active,
-                            .moves_per_second = 0};
+                            .moves_per_second = options.moves_per_second};
   for (const int method : options.methods) {
     host.methods.push_back(std::to_string(method));
   }
@@ -211,6 +211,7 @@ registry::CommandReply Fleet::Apply(size_t program,
     const registry::Registration added{
         {session, name->process}, name->value, ++revision_};
     names_.emplace(name->key, added);
+    activations_ += name->registry == "t" ? 1 : 0;
     if (name->key == registry::kActorHostsKey) {
       host_changes_.push_back({revision_, name->key, added});
     }

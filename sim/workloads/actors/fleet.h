@@ -35,6 +35,7 @@ class Fleet {
     uint64_t max_active = 100'000;
     std::vector<int> methods = {1,      100,     1'000,   2'000,
                                 kHangs, kThrows, kCrashes};
+    uint64_t moves_per_second = 0;
   };
   struct Call {
     raft::Time deadline;
@@ -68,6 +69,7 @@ class Fleet {
 
   // Counts the results since the last Mark.
   int64_t Count(registry::Error error) const;
+  int activations() const { return activations_; }
   void Mark() { mark_ = now_; }
   const std::vector<Call>& calls() const { return calls_; }
   std::vector<registry::ActorReport> Reports(
@@ -113,6 +115,7 @@ class Fleet {
   raft::Time now_;
   raft::Time mark_;
   int commit_ms_ = 3;
+  int activations_ = 0;
   bool revoked_ = false;
   std::multimap<raft::Time, std::function<void()>> events_;
   std::deque<Program> programs_;

@@ -235,6 +235,38 @@ TEST_F(LastingFaultsTest, AnActorMovesToAHostThatHasTheMethod) {
   for (const int method : {3, 2, 3}) EXPECT_EQ(CallKeys(0, 60, method), 60);
 }
 
+TEST_F(LastingFaultsTest, AnActorMovesOnceBesideCallersOfOlderMethods) {
+  Fleet fleet(3);
+  for (int i = 0; i < 3; ++i) fleet.AddHost({.methods = {1}});
+  for (int key = 0; key < 10; ++key) fleet.Start({.key = key});
+  const size_t newer = fleet.AddHost({.methods = {1, 2}});
+  for (int ms = 0; ms < 1'500; ++ms, fleet.Run(1)) {
+    for (int key = 0; key < 10; ++key) {
+      fleet.Start({.caller = static_cast<size_t>(ms % 2), .key = key});
+      if (ms == 1'200) fleet.Start({.caller = 2, .key = key, .method = 2});
+    }
+  }
+  fleet.Run(1'000);
+  EXPECT_EQ(fleet.Count(kOk), std::ssize(fleet.calls()));
+  EXPECT_EQ(fleet.activations(), 20);
+  EXPECT_EQ(fleet.calls().back().host, newer);
+}
+
+TEST_F(LastingFaultsTest, RebalancingMovesNoActorToAHostWithFewerMethods) {
+  fleet_.AddHost({.methods = {1}, .moves_per_second = 100});
+  const size_t newer =
+      fleet_.AddHost({.methods = {1, 2}, .moves_per_second = 100});
+  EXPECT_EQ(CallKeys(0, 60, 2), 60);
+  const size_t added = fleet_.AddHost({.methods = {2, 1}});
+  fleet_.Run(12'000);
+  EXPECT_EQ(CallKeys(0, 60, 1), 60);
+  const auto on = [&](size_t host) {
+    return std::ranges::count(fleet_.calls(), host, &Fleet::Call::host);
+  };
+  EXPECT_GE(on(added), 10);
+  EXPECT_EQ(on(newer) + on(added), 120);
+}
+
 TEST_F(LastingFaultsTest, AVolatileHostYieldsToADurableOne) {
   fleet_.AddHost({.durable = false});
   EXPECT_EQ(CallKeys(0, 30), 30);

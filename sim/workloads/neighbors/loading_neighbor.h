@@ -41,6 +41,7 @@ struct NeighborLoad {
   uint32_t reads = 0;
   uint32_t keys = 1;  // of each process
   bool waits = false;  // It has at most one call in flight for each key.
+  std::string actors = {};  // the prefix of their keys, if not its own
   const char* method = "work";
   int64_t handler_us = 0;  // on average
   size_t bytes = 0;
@@ -89,6 +90,11 @@ class LoadingNeighbor : public Neighbor {
   bool is_modest() const { return account_ == kModestAccount; }
   std::string Key(uint64_t number) const {
     return absl::StrCat(account_, "/", process_, "/", number % load_.keys);
+  }
+  std::string ActorKey(uint64_t number) const {
+    return load_.actors.empty()
+               ? Key(number)
+               : absl::StrCat(load_.actors, number % load_.keys);
   }
   std::string Name(uint64_t held) const {
     return absl::StrCat(Key(0), "/name", held);
@@ -139,7 +145,7 @@ class LoadingNeighbor : public Neighbor {
       return self_->Do(
           registry::StartMessage{.message = registry::MessageId(number),
                                  .registry = kSharedType,
-                                 .key = Key(number),
+                                 .key = ActorKey(number),
                                  .text = Padded(std::to_string(us)),
                                  .deadline = deadline,
                                  .method = load_.method});

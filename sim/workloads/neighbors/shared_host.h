@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "registry/actors/batch_execution.h"
 #include "registry/program/server_slots.h"
@@ -18,6 +19,7 @@
 namespace raregistry::sim {
 
 inline constexpr char kHostAccount[] = "host";
+inline constexpr char kNewerMethod[] = "newer";  // see SharedHost::Upgrade
 inline constexpr char kMissingMethod[] = "missing";
 // A request may end with one of these.
 inline constexpr char kThrowsError[] = " throws";
@@ -45,7 +47,8 @@ class TimedActor : public registry::ActorObject {
   Result Encode() override { return {.text = state_}; }
   Result Start() override { return {}; }
   Result Handle(const registry::ActorRequest& request) override {
-    if (request.method == kMissingMethod) {
+    if (request.method == kMissingMethod ||
+        (request.method == kNewerMethod && !is_upgraded)) {
       return {Result::Status::kNotRun,
               std::string(registry::kNoSuchMethod) + request.method + '"'};
     }
@@ -59,6 +62,8 @@ class TimedActor : public registry::ActorObject {
   }
   void Stop(registry::ActorStopReason /*reason*/) override {}
   raft::Time Now() override { return now_; }
+
+  bool is_upgraded = false;
 
  private:
   std::string state_;
@@ -95,6 +100,8 @@ class SharedHost : public Neighbor {
     drain_at_ = self_.now();
     self_.Wake();
   }
+  // From its next start on, it has kNewerMethod.
+  void Upgrade() { methods_.emplace_back(kNewerMethod); }
   // The program has ended, or a handler has crashed it. The workload kills it.
   bool must_die() const { return must_die_; }
   void Count(Counters* counters) const override {
@@ -120,7 +127,7 @@ class SharedHost : public Neighbor {
                              .type = kSharedType,
                              .durable = true,
                              .reads = {"get"},
-                             .methods = {"get", "work", "other"},
+                             .methods = methods_,
                              .delivery_threads = options_.delivery_threads,
                              .threads = options_.threads});
     if (options_.drains_after.has_value()) {
@@ -191,6 +198,7 @@ class SharedHost : public Neighbor {
   void Execute(Job job, std::string failure) {
     const Begun& begun = begun_.at(job);
     TimedActor actor(begun.batch, begun.since, self_.now(), std::move(failure));
+    actor.is_upgraded = methods_.back() == kNewerMethod;
     registry::BatchRun run = ExecuteBatch(begun.batch, &actor);
     running_.emplace(actor.Now(), std::pair(job, std::move(run)));
   }
@@ -244,6 +252,7 @@ class SharedHost : public Neighbor {
   }
 
   const SharedHostOptions options_;
+  std::vector<std::string> methods_ = {"get", "work", "other"};
   registry::ServerSlots slots_;
   std::map<Job, registry::RunBatch> waiting_;  // for a thread
   std::map<Job, Begun> begun_;

@@ -20,6 +20,9 @@ DurableActor<std::string> RoomType() {
     state += id;
     throw std::runtime_error("thrown on request");
   });
+  type.Write("refuse", [](auto&, auto&) {
+    throw Refusal("sold_out", "no seat is left");
+  });
   type.Read("history", [](auto& state, auto&) { return state; });
   type.Read("pid",
             [pid = std::to_string(getpid())](auto&, auto&) { return pid; });

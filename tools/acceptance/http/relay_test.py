@@ -88,6 +88,14 @@ class RelayTest(HttpCase):
         with self.assertRaises(raregistry.Refused) as refused:
             self.rooms.call("k", method="throw")
         self.assertEqual(refused.exception.detail, "thrown on request")
+        self.assertEqual(refused.exception.refusal_code, "")
+        with self.assertRaises(raregistry.Refused) as refused:
+            self.rooms.call("k", method="refuse")
+        self.assertEqual(refused.exception.refusal_code, "sold_out")
+        self.assertEqual(refused.exception.refusal_text, "no seat is left")
+        coded = self.refused(400, "invalid", "POST", "calls/rooms/k?method=refuse")
+        self.assertEqual(coded["refusal_code"], "sold_out")
+        self.assertEqual(coded["refusal_text"], "no seat is left")
         unknown = self.refused(400, "invalid", "POST", "calls/rooms/k?method=unknown")
         self.assertNotIn("from_handler", unknown)
 

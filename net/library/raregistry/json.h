@@ -1,0 +1,226 @@
+// JsonCodec encodes a type that nlohmann/json can convert, as JSON:
+//
+//   struct Device {
+//     int reports = 0;
+//     std::string mode = "slow";
+//   };
+//   NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(Device, reports, mode)
+//   template <>
+//   struct raregistry::Codec<Device> : raregistry::JsonCodec<Device> {};
+//
+// A durable state keeps the members that its type does not know, so that an
+// earlier release of a program does not erase the fields of a later one.
+// docs/changing.md has the rules.
+//
+// This header is optional. It needs exceptions and nlohmann/json 3.11 or later.
+#ifndef RAREGISTRY_NET_LIBRARY_RAREGISTRY_JSON_H_
+#define RAREGISTRY_NET_LIBRARY_RAREGISTRY_JSON_H_
+
+#include <raregistry/actors.h>
+
+#include <algorithm>
+#include <cmath>
+#include <cstddef>
+#include <nlohmann/json.hpp>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+namespace raregistry {
+inline namespace v1 {
+namespace internal {
+
+using Json = nlohmann::json;
+
+// The functions that visit a document are recursive.
+inline constexpr int kJsonDepthMax = 100;
+
+// JSON would write null for a number that is not finite.
+inline void CheckJson(const Json& json, int depth = 1) {
+  if (json.is_number_float() && !std::isfinite(json.get<double>())) {
+    throw std::invalid_argument("JSON has no NaN and no infinity");
+  }
+  if (!json.is_structured()) {
+    return;
+  }
+  if (depth > kJsonDepthMax) {
+    throw std::invalid_argument("JSON can be nested at most 100 levels deep");
+  }
+  for (const Json& member : json) {
+    CheckJson(member, depth + 1);
+  }
+}
+
+inline Json ParseJson(std::string_view bytes) {
+  Json json = Json::parse(bytes);
+  CheckJson(json);
+  return json;
+}
+
+inline std::string DumpJson(const Json& json) {
+  CheckJson(json);
+  return json.dump();
+}
+
+// Removes the members at `path`, such as "rooms/*/color".
+inline void RemoveMembers(std::string_view path, Json* json) {
+  const std::string_view name = path.substr(0, path.find('/'));
+  if (name.size() == path.size()) {
+    if (json->is_object()) {
+      json->erase(std::string(name));
+    }
+    return;
+  }
+  const std::string_view rest = path.substr(name.size() + 1);
+  if (name.empty()) {
+    RemoveMembers(rest, json);
+  } else if (name == "*" && json->is_structured()) {
+    for (Json& member : *json) {
+      RemoveMembers(rest, &member);
+    }
+  } else if (const auto found = json->find(std::string(name));
+             found != json->end()) {
+    RemoveMembers(rest, &*found);
+  }
+}
+
+inline bool HasAllOf(const Json& known, const Json& stored, bool same_values);
+
+// A set or a map may have changed the order of the elements.
+inline bool HasElement(const Json& known, const Json& stored, size_t index) {
+  return (index < known.size() &&
+          HasAllOf(known[index], stored[index], /*same_values=*/false)) ||
+         std::any_of(known.begin(), known.end(), [&](const Json& element) {
+           return HasAllOf(element, stored[index], /*same_values=*/true);
+         });
+}
+
+inline bool HasAllOf(const Json& known, const Json& stored, bool same_values) {
+  if (!stored.is_structured() || known.type() != stored.type()) {
+    return !same_values || known == stored;
+  }
+  size_t index = 0;
+  for (auto one = stored.begin(); one != stored.end(); ++one, ++index) {
+    const bool has =
+        stored.is_object() ? known.contains(one.key()) &&
+                                 HasAllOf(known[one.key()], *one, same_values)
+        : same_values
+            ? index < known.size() && HasAllOf(known[index], *one, true)
+            : HasElement(known, stored, index);
+    if (!has) {
+      return false;
+    }
+  }
+  return true;
+}
+
+// The members of a stored object that its type has not written back. `own` has
+// those of this object, and `nested` those below each of its known members.
+// Returns null if there are none.
+inline Json UnknownMembers(const Json& stored, const Json& known,
+                           const std::string& path) {
+  Json unknown;
+  if (stored.is_array() && !HasAllOf(known, stored, /*same_values=*/false)) {
+    // A handler may reorder the elements, so their members cannot be kept.
+    throw std::invalid_argument("the array at \"" + path +
+                                "\" contains something that this program does "
+                                "not know, and would lose");
+  }
+  if (!stored.is_object() || !known.is_object()) {
+    return unknown;
+  }
+  for (auto one = stored.begin(); one != stored.end(); ++one) {
+    const auto found = known.find(one.key());
+    if (found == known.end()) {
+      unknown["own"][one.key()] = *one;
+    } else if (one->is_structured()) {
+      Json nested = UnknownMembers(*one, *found, path + "/" + one.key());
+      if (!nested.is_null()) {
+        unknown["nested"][one.key()] = std::move(nested);
+      }
+    }
+  }
+  return unknown;
+}
+
+// Whatever a handler has removed loses its unknown members too.
+inline void RestoreMembers(const Json& unknown, Json* json) {
+  if (!json->is_object()) {
+    return;
+  }
+  if (const auto own = unknown.find("own"); own != unknown.end()) {
+    json->insert(own->begin(), own->end());
+  }
+  const auto nested = unknown.find("nested");
+  if (nested == unknown.end()) {
+    return;
+  }
+  for (auto one = nested->begin(); one != nested->end(); ++one) {
+    if (const auto found = json->find(one.key()); found != json->end()) {
+      RestoreMembers(*one, &*found);
+    }
+  }
+}
+
+// A host's copy of a durable state. Handlers see only the T.
+template <typename T>
+struct StoredJson : T {
+  Json raregistry_unknown_members;
+};
+
+}  // namespace internal
+
+// A specialization of Codec derives from this. It can list the fields that T no
+// longer has, so that a state's next write removes them. `*` stands for every
+// element of an array or a map:
+//   static constexpr std::string_view kRemoved[] = {"color", "rooms/*/size"};
+template <typename T>
+struct JsonCodec : internal::JsonCodecMark<T> {
+  using Stored =
+      std::conditional_t<std::is_class_v<T>, internal::StoredJson<T>, T>;
+
+  // These throw if they fail.
+  static bool Encode(const T& value, std::string* bytes) {
+    *bytes = internal::DumpJson(internal::Json(value));
+    return true;
+  }
+  static bool Decode(std::string_view bytes, T* value) {
+    internal::ParseJson(bytes).get_to(*value);
+    return true;
+  }
+};
+
+template <typename T>
+struct Codec<internal::StoredJson<T>> {
+  static_assert(
+      &Codec<T>::Encode == &JsonCodec<T>::Encode &&
+          &Codec<T>::Decode == &JsonCodec<T>::Decode,
+      "The JsonCodec of a state cannot have its own Encode or Decode. "
+      "Define to_json and from_json instead.");
+
+  static bool Encode(const internal::StoredJson<T>& state, std::string* bytes) {
+    internal::Json json = static_cast<const T&>(state);
+    internal::RestoreMembers(state.raregistry_unknown_members, &json);
+    *bytes = json == internal::Json(T()) ? "" : internal::DumpJson(json);
+    return true;
+  }
+  static bool Decode(std::string_view bytes, internal::StoredJson<T>* state) {
+    internal::Json stored = internal::ParseJson(bytes);
+    T& value = *state;
+    stored.get_to(value);
+    if constexpr (requires { Codec<T>::kRemoved; }) {
+      for (const std::string_view path : Codec<T>::kRemoved) {
+        internal::RemoveMembers(path, &stored);
+      }
+    }
+    state->raregistry_unknown_members =
+        internal::UnknownMembers(stored, internal::Json(value), "");
+    return true;
+  }
+};
+
+}  // namespace v1
+}  // namespace raregistry
+
+#endif  // RAREGISTRY_NET_LIBRARY_RAREGISTRY_JSON_H_
