@@ -90,7 +90,7 @@ awaitable<void> Stream(raregistry::Actors lots, std::string lot,
     } else if (const auto& view = std::get<0>(first); view) {
       text = LotEvent(*view);
     } else if (const raregistry::Error& error = view.error(); error.refusal) {
-      text = Event("refusal", *error.refusal);  // the handler threw
+      text = Event("refusal", error.refusal_text());  // the handler threw
     } else if (error.code == raregistry::Code::kWaiting) {
       text = Event("waiting", error.message);
     } else {
@@ -119,7 +119,7 @@ awaitable<std::string> TakeBid(raregistry::Actors lots, std::string lot,
   }
   co_return Head(error.refusal ? "409 Conflict" : "503 Service Unavailable",
                  "text/plain") +
-      error.refusal.value_or(error.message);
+      (error.refusal ? error.refusal_text() : error.message);
 }
 
 // Just enough HTTP for a browser.

@@ -6,7 +6,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <stdexcept>
 #include <string>
 
 #include "auction.pb.h"
@@ -25,14 +24,14 @@ inline constexpr std::chrono::seconds kGoingOnce(30);
 inline Lot PlaceBid(Lot& lot, const Bid& bid,
                     raregistry::WriteContext& context) {
   if (lot.sold()) {
-    throw std::runtime_error("the lot is sold");
+    throw raregistry::Refusal("sold", "the lot is sold");
   }
   if (bid.who().empty() || bid.who().size() > 40) {
-    throw std::runtime_error("a name needs 1 to 40 bytes");
+    throw raregistry::Refusal("bad_name", "a name needs 1 to 40 bytes");
   }
   if (bid.price() <= lot.best().price()) {
-    throw std::runtime_error("bid more than " +
-                             std::to_string(lot.best().price()));
+    throw raregistry::Refusal(
+        "too_low", "bid more than " + std::to_string(lot.best().price()));
   }
   *lot.mutable_best() = bid;
   context.SetTimer("close", kClose, "", kGoingOnce);  // replaces the last timer

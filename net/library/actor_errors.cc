@@ -26,6 +26,10 @@ std::string ActorCauseText(const registry::MessageDone& done) {
        text.find("last seen: ") != std::string::npos)) {
     text = DisplayedDetail(text);
   }
+  if (const auto refusal = registry::ParseRefusal(text);
+      refusal.has_value() && refusal->text.empty()) {
+    text.erase(text.rfind(':'));
+  }
   return text.ends_with('.') ? text : text + ".";
 }
 

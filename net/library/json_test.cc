@@ -7,6 +7,7 @@
 #include <sstream>
 #include <string>
 #include <unordered_map>
+#include <unordered_set>
 #include <vector>
 
 #include "gtest/gtest.h"
@@ -24,9 +25,10 @@ struct House {
   std::vector<Room> sheds;
   std::set<int> tags;
   std::unordered_map<int, std::map<std::string, int>> floors;
+  std::unordered_map<int, std::unordered_set<int>> keys;
 };
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(House, visits, rooms, sheds,
-                                                tags, floors)
+                                                tags, floors, keys)
 template <>
 struct Codec<Room> : JsonCodec<Room> {};
 template <>
@@ -85,7 +87,7 @@ TEST_F(JsonTest, UnknownMembersLastAsLongAsTheirObject) {
   EXPECT_TRUE(actors_.Call("k", kDemolish, "b"));
   EXPECT_EQ(Stored("k"), nlohmann::json::parse(R"({"own":[1],"visits":1,
       "rooms":{"a":{"size":1,"view":"sea"}},"sheds":[{"size":0}],"tags":[],
-      "floors":[]})"));
+      "floors":[],"keys":[]})"));
   EXPECT_TRUE(actors_.Call("k", kClear));
   EXPECT_EQ(Stored("k")["own"][0], 1);
   EXPECT_TRUE(Stored("k")["rooms"].empty());
@@ -98,7 +100,8 @@ TEST_F(JsonTest, OnlyADefaultStateWithoutUnknownMembersIsDeleted) {
 }
 
 TEST_F(JsonTest, OnlyAnUnknownMemberInAnArrayIsRefused) {
-  Store("reordered", R"({"tags":[3,1,3,2],
+  Store("reordered", R"({"tags":[3,1,2],
+                         "keys":[[1,[1]],[2,[4,2,3]],[3,[6,5]],[4,[]]],
                          "floors":[[1,{"a":1}],[2,{"b":2}],[3,{"c":3}]]})");
   EXPECT_EQ(actors_.Call("reordered", kShow)->floors.size(), 3U);
   const std::string newer = R"({"sheds":[{"size":1},{"size":1,"door":2}]})";
@@ -106,6 +109,9 @@ TEST_F(JsonTest, OnlyAnUnknownMemberInAnArrayIsRefused) {
   EXPECT_TRUE(
       Has(actors_.Call("k", kVisit).error(), Code::kUnavailable, "/sheds"));
   EXPECT_EQ(records_.Load("k")->value, newer);
+  Store("tuple", R"({"floors":[[1,{"a":1}],[2,{"b":2},"new"]]})");
+  EXPECT_TRUE(Has(actors_.Call("tuple", kVisit).error(), Code::kUnavailable,
+                  "/floors"));
 }
 
 TEST_F(JsonTest, WhatCouldNotBeReadBackIsRefusedBeforeTheCommit) {
@@ -164,7 +170,9 @@ TEST_F(JsonTest, ARefusalHasACodeAndIsNoFailure) {
   const ActorHost host = other.Host(
       VolatileActor<int>().Write(kClear, [](int&) { throw Refusal("busy"); }));
   EXPECT_EQ(other.Call("k", kClear).error().code, Code::kOutcomeUnknown);
-  EXPECT_EQ(other.Call("k", kClear).error().refusal_code(), "busy");
+  const Error busy = other.Call("k", kClear).error();
+  EXPECT_EQ(busy.refusal_code(), "busy");
+  EXPECT_TRUE(Has(busy, Code::kOutcomeUnknown, "failed: refused(busy). A"));
 }
 
 TEST(ResultTest, PrintsItsValueOrItsError) {

@@ -102,8 +102,9 @@ void ActorHosting::OnRequest(const CallTicket& ticket, const Pid& process,
   const HostedActor actor = Find(ActivationId(process.local));
   if (!actor) activations_.ReleaseOrphan(process, env);
   if (!actor || actor->session != process.session || actor->stop.has_value()) {
-    env->Answer(ticket, CallOutcome::kNoProcess,
-                actor ? actor.type->condition.WhereTo(actor->key) : "");
+    env->Answer(
+        ticket, CallOutcome::kNoProcess,
+        actor ? actor.type->condition.WhereTo(actor->key, env->now) : "");
     if (actor) HurryStop(actor, env);
     return;
   }
@@ -135,7 +136,7 @@ void ActorHosting::Advance(HostedActor actor, Env* env) {
   if (!actor->stop.has_value()) return;
   if (calls_.HasQueued(actor->id)) activations_.NoteAwaited(actor.activation);
   deliveries_.End(actor, Parts(env));
-  const std::string where = actor.type->condition.WhereTo(actor->key);
+  const std::string where = actor.type->condition.WhereTo(actor->key, env->now);
   calls_.RefuseQueue(actor, CallOutcome::kNoProcess, where, env);
   polls_.Remove(actor->id, where, env);
   if (!status.IsFree(*actor.activation)) return;

@@ -480,6 +480,10 @@ void ActorCalls::OnActivation(RouteId id, const MessageAnswered& response,
   route->trouble = response.outcome == CallOutcome::kFull
                        ? response.text
                        : "no host has activated the actor yet";
+  if (response.text.starts_with(kDeclinedForMethod)) {
+    route->moves_for =
+        response.text.substr(kDeclinedForMethod.size(), kMethodBytesMax);
+  }
   route->full.erase(route->at.process);
   if (response.text.starts_with(kNoRoom)) route->full.insert(route->at.process);
   if (response.outcome == CallOutcome::kRetry) return Relocate(id, route, env);

@@ -42,7 +42,8 @@ raft::Duration Batches::Expected(const HostedType& type, const Host& host,
                                  const Object& object,
                                  const WaitingCall& call) {
   const raft::Duration took =
-      call.took ? *call.took : type.load.FirstTime(call.method, call.caller);
+      call.took ? *call.took
+                : type.load.FirstTime(call.method, call.caller, call.timeout);
   return took + (object.status.started ? 0 : host.start_time.value());
 }
 

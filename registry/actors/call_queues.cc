@@ -139,8 +139,12 @@ std::optional<WaitingCall> CallQueues::Peek(HostedActor actor, raft::Time now) {
   const std::optional<raft::Duration> took = calls.times.Find(first.method);
   const raft::Duration patience =
       first.LatestStart(actor.type->load, calls.times, now) - first.arrived;
-  return WaitingCall{first.method, calls.nested, first.caller(), took,
-                     now + (took.value_or(kBatchTime) + patience.value() / 2)};
+  return WaitingCall{first.method,
+                     calls.nested,
+                     first.caller(),
+                     took,
+                     now + (took.value_or(kBatchTime) + patience.value() / 2),
+                     first.call.deadline - first.arrived};
 }
 
 // A caller's later requests must not run until it has seen the refusal:

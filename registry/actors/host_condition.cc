@@ -91,14 +91,14 @@ void HostCondition::Decline(const std::string& key, Declined declined) {
 void HostCondition::DeclineForMethod(const std::string& key,
                                      const std::string& method,
                                      raft::Time now) {
-  Decline(key,
-          {now + kDeclineTime, "no host that has the method accepts the actor",
-           Declined::Cause::kMethod, method});
+  Decline(key, {now + kDeclineTime, std::string(kDeclinedForMethod) + method,
+                Declined::Cause::kMethod, method});
 }
 
-std::string HostCondition::WhereTo(const std::string& key) const {
+std::string HostCondition::WhereTo(const std::string& key, raft::Time now) {
   const auto found = declined_.find(key);
   if (found == declined_.end() || found->second.method.empty()) return "";
+  found->second.until = now + kDeclineTime;
   return std::string(kMovesForMethod) + found->second.method;
 }
 

@@ -19,9 +19,12 @@ namespace raregistry::registry {
 inline constexpr raft::Duration kSlowHandler = raft::Millis(1'000);
 inline constexpr std::string_view kHostStuck =
     "the handlers on all threads of the host are slow or hang";
-// FORMAT: with kNoProcess, this and a method's name tell the caller to activate
-// the actor on a host that has the method. Older libraries ignore the text.
+// FORMAT: each of these, followed by a method's name, tells the caller to
+// activate the actor on a host that has the method. The first comes with
+// kNoProcess, and the second with kFull. Older libraries ignore the name.
 inline constexpr std::string_view kMovesForMethod = "moves for ";
+inline constexpr std::string_view kDeclinedForMethod =
+    "no host that has the method accepts the actor: ";
 
 class HostCondition {
  public:
@@ -64,8 +67,9 @@ class HostCondition {
   // Leaves a key to a host that has `method`.
   void DeclineForMethod(const std::string& key, const std::string& method,
                         raft::Time now);
-  // The text for the callers of an actor that stops; see kMovesForMethod.
-  std::string WhereTo(const std::string& key) const;
+  // The text for the callers of an actor that stops; see kMovesForMethod. The
+  // host keeps declining the key, because the stop may take long.
+  std::string WhereTo(const std::string& key, raft::Time now);
   // Leaves a key to a host that can run its messages. If this host is only
   // `busy`, it may take them itself later.
   void DeclineForMessages(const std::string& key, bool busy, raft::Time now);

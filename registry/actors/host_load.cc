@@ -43,13 +43,16 @@ void HostLoad::NoteRun(size_t method, const ActorResult& result) {
   }
 }
 
-raft::Duration HostLoad::FirstTime(size_t method, SessionId caller) const {
+raft::Duration HostLoad::FirstTime(size_t method, SessionId caller,
+                                   raft::Duration timeout) const {
   const Method& one = methods_[method];
   const auto own = one.first_time_of.find(caller.value());
+  if (own != one.first_time_of.end()) return own->second;
   // A new caller whose quick calls were taken for slow ones could be refused
   // again and again, so that the host would never learn better.
-  return own == one.first_time_of.end() ? std::min(one.first_time, kBatchTime)
-                                        : own->second;
+  return 2 * one.first_time.value() > timeout.value()
+             ? std::min(one.first_time, kBatchTime)
+             : one.first_time;
 }
 
 void HostLoad::NoteFirstRun(size_t method, SessionId caller,

@@ -28,7 +28,8 @@ class HostLoad {
   const RunTimes& times(size_t method) const { return methods_[method].times; }
   // What the method usually takes on an actor that has not run it before. The
   // caller's own calls decide, once one of them has run.
-  raft::Duration FirstTime(size_t method, SessionId caller) const;
+  raft::Duration FirstTime(size_t method, SessionId caller,
+                           raft::Duration timeout) const;
   raft::Duration commit_time() const { return commits_.usual(); }
   std::vector<MethodCounts> Counts() const;
 

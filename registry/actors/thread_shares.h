@@ -56,6 +56,7 @@ struct WaitingCall {
   std::optional<raft::Duration> took = std::nullopt;
   // The host is strained if the call has not run by then.
   raft::Time overdue = raft::Time::Never();
+  raft::Duration timeout = {};
 };
 
 class ThreadShares {

@@ -64,6 +64,9 @@ void OutputState(Invocation* invocation, const State& state) {
   constexpr std::string_view kFailure = "the state cannot be encoded";
   if constexpr (HasJsonCodec<State>) {
     using Stored = typename Codec<State>::Stored;
+    if constexpr (!std::is_class_v<State>) {
+      if (state == State()) return SetOutput(invocation, "");
+    }
     internal::Output<false>(invocation, static_cast<const Stored&>(state),
                             kFailure);
   } else {
@@ -80,7 +83,10 @@ void Respond(Invocation* invocation, const F& handler,
                 "request. A Read handler takes "
                 "const State&. A handler cannot be mutable.");
   constexpr std::string_view kFailure = "the response cannot be encoded";
-  if constexpr (std::is_void_v<std::invoke_result_t<const F&, Arguments&...>>) {
+  if constexpr (!std::invocable<const F&, Arguments&...>) {
+    return;  // The compiler reports only the assertion above.
+  } else if constexpr (std::is_void_v<
+                           std::invoke_result_t<const F&, Arguments&...>>) {
     std::invoke(handler, arguments...);
     internal::Output<false>(invocation, OrNothing<Response>(), kFailure);
   } else {

@@ -21,11 +21,14 @@
 #include <algorithm>
 #include <cmath>
 #include <cstddef>
+#include <map>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <type_traits>
+#include <utility>
 
 namespace raregistry {
 inline namespace v1 {
@@ -67,7 +70,9 @@ inline std::string DumpJson(const Json& json) {
 inline void RemoveMembers(std::string_view path, Json* json) {
   const std::string_view name = path.substr(0, path.find('/'));
   if (name.size() == path.size()) {
-    if (json->is_object()) {
+    if (name == "*" && json->is_structured()) {
+      json->clear();
+    } else if (json->is_object()) {
       json->erase(std::string(name));
     }
     return;
@@ -85,34 +90,49 @@ inline void RemoveMembers(std::string_view path, Json* json) {
   }
 }
 
-inline bool HasAllOf(const Json& known, const Json& stored, bool same_values);
-
-// A set or a map may have changed the order of the elements.
-inline bool HasElement(const Json& known, const Json& stored, size_t index) {
-  return (index < known.size() &&
-          HasAllOf(known[index], stored[index], /*same_values=*/false)) ||
-         std::any_of(known.begin(), known.end(), [&](const Json& element) {
-           return HasAllOf(element, stored[index], /*same_values=*/true);
-         });
-}
-
-inline bool HasAllOf(const Json& known, const Json& stored, bool same_values) {
-  if (!stored.is_structured() || known.type() != stored.type()) {
-    return !same_values || known == stored;
-  }
-  size_t index = 0;
-  for (auto one = stored.begin(); one != stored.end(); ++one, ++index) {
-    const bool has =
-        stored.is_object() ? known.contains(one.key()) &&
-                                 HasAllOf(known[one.key()], *one, same_values)
-        : same_values
-            ? index < known.size() && HasAllOf(known[index], *one, true)
-            : HasElement(known, stored, index);
-    if (!has) {
-      return false;
+// Counts the members and elements at each path. It ignores the positions in an
+// array, because a set or a map may have changed the order.
+class JsonShape {
+ public:
+  // `json` must outlive this object.
+  void Count(const Json& json, int sign, size_t parent = 0) {
+    if (!json.is_structured()) {
+      return;
+    }
+    for (auto one = json.begin(); one != json.end(); ++one) {
+      Step step(parent, std::nullopt);
+      if (json.is_object()) {
+        step.second = one.key();
+      }
+      Path& path =
+          paths_.try_emplace(step, Path{paths_.size() + 1}).first->second;
+      path.count += sign;
+      Count(*one, sign, path.number);
     }
   }
-  return true;
+  bool HasSurplus() const {
+    return std::any_of(paths_.begin(), paths_.end(),
+                       [](const auto& path) { return path.second.count > 0; });
+  }
+
+ private:
+  // The number of the parent's path, and the name of a member.
+  using Step = std::pair<size_t, std::optional<std::string_view>>;
+  struct Path {
+    size_t number = 0;
+    std::ptrdiff_t count = 0;
+  };
+  std::map<Step, Path> paths_;
+};
+
+inline bool LosesContent(const Json& stored, const Json& known) {
+  if (stored == known) {
+    return false;
+  }
+  JsonShape shape;
+  shape.Count(stored, 1);
+  shape.Count(known, -1);
+  return shape.HasSurplus();
 }
 
 // The members of a stored object that its type has not written back. `own` has
@@ -121,7 +141,7 @@ inline bool HasAllOf(const Json& known, const Json& stored, bool same_values) {
 inline Json UnknownMembers(const Json& stored, const Json& known,
                            const std::string& path) {
   Json unknown;
-  if (stored.is_array() && !HasAllOf(known, stored, /*same_values=*/false)) {
+  if (stored.is_array() && known.is_array() && LosesContent(stored, known)) {
     // A handler may reorder the elements, so their members cannot be kept.
     throw std::invalid_argument("the array at \"" + path +
                                 "\" contains something that this program does "

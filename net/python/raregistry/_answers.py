@@ -268,7 +268,7 @@ def to_error(problem: Json, key: str) -> Error:
         or (name == "no_space" and bool(short_of))
     )
     if not expressed and detail not in text:
-        text += f" ({detail})"
+        text += f" ({detail.removesuffix(': ')})"
     if name != "no_space" and short_of in _SHORTAGES:
         text += f"; {_SHORTAGES[short_of]}"
     holder = problem.get("holder")
