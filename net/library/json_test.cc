@@ -182,5 +182,11 @@ TEST(ResultTest, PrintsItsValueOrItsError) {
   EXPECT_EQ(out.str(), "5 ok ok no");
 }
 
+TEST(JsonCodecTest, ADefaultInOneHalfOfAPairHidesNoLossInTheOther) {
+  const auto stored = nlohmann::json::parse(R"([[{"a":1,"b":2},{"c":3}]])");
+  const auto known = nlohmann::json::parse(R"([[{"a":1},{"b":0,"c":3}]])");
+  EXPECT_TRUE(internal::JsonShapes(stored, known).LosesContent());
+}
+
 }  // namespace
 }  // namespace raregistry

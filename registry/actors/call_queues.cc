@@ -425,6 +425,7 @@ void CallQueues::Answer(HostedActor actor, Requests* list,
   actor.type->load.NoteEnded(request->method, counted,
                              env->now - request->arrived);
   if (outcome == CallOutcome::kFull) {
+    actor.type->load.NoteShed(request->method, request->caller());
     actor.type->meter.NoteRefused(request->Metered(actor), text, *env);
   } else if (outcome != CallOutcome::kNoProcess &&
              outcome != CallOutcome::kRetry) {

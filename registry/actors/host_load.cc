@@ -66,6 +66,13 @@ void HostLoad::NoteFirstRun(size_t method, SessionId caller,
   update(&one.first_time_of.try_emplace(caller.value(), took).first->second);
 }
 
+void HostLoad::NoteShed(size_t method, SessionId caller) {
+  Method& one = methods_[method];
+  if (one.first_time_of.size() > kTimedCallersMax) one.first_time_of.clear();
+  one.first_time_of.try_emplace(caller.value(),
+                                std::min(one.first_time, kBatchTime));
+}
+
 // A request that returns to its caller will arrive again, here or elsewhere.
 void HostLoad::NoteEnded(size_t method, CallOutcome outcome,
                          raft::Duration latency) {

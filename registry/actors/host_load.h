@@ -38,6 +38,8 @@ class HostLoad {
   void NoteRefused(size_t method) { ++methods_[method].counts.refused; }
   void NoteRun(size_t method, const ActorResult& result);
   void NoteFirstRun(size_t method, SessionId caller, raft::Duration took);
+  // A wrong FirstTime may be why a call of this caller has been shed.
+  void NoteShed(size_t method, SessionId caller);
   // Follows every NoteQueued.
   void NoteEnded(size_t method, CallOutcome outcome, raft::Duration latency);
   void NoteMessage(size_t method, const ActorResult& result,

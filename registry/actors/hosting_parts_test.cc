@@ -10,6 +10,7 @@
 #include "registry/actors/batches.h"
 #include "registry/actors/call_queues.h"
 #include "registry/actors/deliveries.h"
+#include "registry/actors/host_load.h"
 #include "registry/actors/work_requests.h"
 
 namespace raregistry::registry {
@@ -431,6 +432,24 @@ TEST_F(HostingPartTest, OnlyTheSenderOfADeniedMessageFailsForGood) {
                                         "the host's account lacks call:t");
   EXPECT_EQ(deny({innocent}, "call"), retryable + "call:t");
   EXPECT_EQ(deny({sender}, "write"), retryable + "write:t");
+}
+
+TEST(HostLoadTest, DoubtsAGuessThatKeepsANewCallerFromRunning) {
+  HostActors settings;
+  settings.methods = {"work"};
+  HostLoad load(settings);
+  const size_t work = load.FindMethod("work");
+  const SessionId slow(1);
+  const SessionId newcomer(2);
+  for (int i = 0; i < 20; ++i) {
+    load.NoteFirstRun(work, slow, raft::Millis(2'000));
+  }
+  EXPECT_GT(load.FirstTime(work, newcomer, raft::Millis(5'000)), kBatchTime);
+  EXPECT_EQ(load.FirstTime(work, newcomer, raft::Millis(300)), kBatchTime);
+  load.NoteShed(work, newcomer);
+  load.NoteShed(work, slow);
+  EXPECT_EQ(load.FirstTime(work, newcomer, raft::Millis(5'000)), kBatchTime);
+  EXPECT_EQ(load.FirstTime(work, slow, raft::Millis(300)), raft::Millis(2'000));
 }
 
 }  // namespace

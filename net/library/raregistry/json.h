@@ -24,11 +24,13 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
+#include <vector>
 
 namespace raregistry {
 inline namespace v1 {
@@ -90,50 +92,64 @@ inline void RemoveMembers(std::string_view path, Json* json) {
   }
 }
 
-// Counts the members and elements at each path. It ignores the positions in an
-// array, because a set or a map may have changed the order.
-class JsonShape {
+// Compares a stored array with what its type writes back, path by path. It
+// ignores positions, because a set or a map may have changed the order.
+class JsonShapes {
  public:
-  // `json` must outlive this object.
-  void Count(const Json& json, int sign, size_t parent = 0) {
-    if (!json.is_structured()) {
-      return;
-    }
-    for (auto one = json.begin(); one != json.end(); ++one) {
-      Step step(parent, std::nullopt);
-      if (json.is_object()) {
-        step.second = one.key();
-      }
-      Path& path =
-          paths_.try_emplace(step, Path{paths_.size() + 1}).first->second;
-      path.count += sign;
-      Count(*one, sign, path.number);
-    }
+  JsonShapes(const Json& stored, const Json& known) {
+    Add(stored, /*is_stored=*/true, &root_);
+    Add(known, /*is_stored=*/false, &root_);
   }
-  bool HasSurplus() const {
-    return std::any_of(paths_.begin(), paths_.end(),
-                       [](const auto& path) { return path.second.count > 0; });
+  bool LosesContent() const {
+    return Loses(root_) ||
+           std::any_of(paths_.begin(), paths_.end(),
+                       [](const auto& path) { return Loses(path.second); });
   }
 
  private:
-  // The number of the parent's path, and the name of a member.
-  using Step = std::pair<size_t, std::optional<std::string_view>>;
+  using Names = std::vector<std::string_view>;  // of one object, sorted
   struct Path {
     size_t number = 0;
-    std::ptrdiff_t count = 0;
+    std::ptrdiff_t surplus = 0;  // of stored values
+    std::set<Names> stored = {};
+    std::set<Names> known = {};
   };
-  std::map<Step, Path> paths_;
-};
 
-inline bool LosesContent(const Json& stored, const Json& known) {
-  if (stored == known) {
-    return false;
+  void Add(const Json& json, bool is_stored, Path* path) {
+    path->surplus += is_stored ? 1 : -1;
+    if (!json.is_structured()) {
+      return;
+    }
+    Names names;
+    for (auto one = json.begin(); one != json.end(); ++one) {
+      std::optional<std::string_view> name;
+      if (json.is_object()) {
+        name = names.emplace_back(one.key());
+      }
+      const auto next =
+          paths_.try_emplace({path->number, name}, Path{paths_.size() + 1});
+      Add(*one, is_stored, &next.first->second);
+    }
+    (is_stored ? path->stored : path->known).insert(std::move(names));
   }
-  JsonShape shape;
-  shape.Count(stored, 1);
-  shape.Count(known, -1);
-  return shape.HasSurplus();
-}
+  // The halves of a pair share a path, so the counts alone could cancel out.
+  static bool Loses(const Path& path) {
+    const auto is_kept = [&](const Names& stored) {
+      return stored.empty() || path.known.contains(stored) ||
+             std::any_of(path.known.begin(), path.known.end(),
+                         [&](const Names& known) {
+                           return std::includes(known.begin(), known.end(),
+                                                stored.begin(), stored.end());
+                         });
+    };
+    return path.surplus > 0 ||
+           !std::all_of(path.stored.begin(), path.stored.end(), is_kept);
+  }
+
+  Path root_;
+  // By the number of the parent's path, and the name of a member.
+  std::map<std::pair<size_t, std::optional<std::string_view>>, Path> paths_;
+};
 
 // The members of a stored object that its type has not written back. `own` has
 // those of this object, and `nested` those below each of its known members.
@@ -141,7 +157,8 @@ inline bool LosesContent(const Json& stored, const Json& known) {
 inline Json UnknownMembers(const Json& stored, const Json& known,
                            const std::string& path) {
   Json unknown;
-  if (stored.is_array() && known.is_array() && LosesContent(stored, known)) {
+  if (stored.is_array() && known.is_array() && stored != known &&
+      JsonShapes(stored, known).LosesContent()) {
     // A handler may reorder the elements, so their members cannot be kept.
     throw std::invalid_argument("the array at \"" + path +
                                 "\" contains something that this program does "
