@@ -9,6 +9,8 @@ namespace {
 constexpr raft::Duration kBatchTimeMax = raft::Millis(500);
 // Beyond so many callers, a method forgets their times and learns them again.
 constexpr size_t kTimedCallersMax = 1'024;
+// Stands for the time of a caller whose calls have only been shed so far.
+constexpr raft::Duration kOnlyShed(-1);
 
 }  // namespace
 
@@ -47,10 +49,11 @@ raft::Duration HostLoad::FirstTime(size_t method, SessionId caller,
                                    raft::Duration timeout) const {
   const Method& one = methods_[method];
   const auto own = one.first_time_of.find(caller.value());
-  if (own != one.first_time_of.end()) return own->second;
+  const bool is_new = own == one.first_time_of.end();
+  if (!is_new && own->second != kOnlyShed) return own->second;
   // A new caller whose quick calls were taken for slow ones could be refused
   // again and again, so that the host would never learn better.
-  return 2 * one.first_time.value() > timeout.value()
+  return !is_new || 2 * one.first_time.value() > timeout.value()
              ? std::min(one.first_time, kBatchTime)
              : one.first_time;
 }
@@ -63,14 +66,16 @@ void HostLoad::NoteFirstRun(size_t method, SessionId caller,
   Method& one = methods_[method];
   update(&one.first_time);
   if (one.first_time_of.size() > kTimedCallersMax) one.first_time_of.clear();
-  update(&one.first_time_of.try_emplace(caller.value(), took).first->second);
+  raft::Duration& own =
+      one.first_time_of.try_emplace(caller.value(), took).first->second;
+  if (own == kOnlyShed) own = took;
+  update(&own);
 }
 
 void HostLoad::NoteShed(size_t method, SessionId caller) {
   Method& one = methods_[method];
   if (one.first_time_of.size() > kTimedCallersMax) one.first_time_of.clear();
-  one.first_time_of.try_emplace(caller.value(),
-                                std::min(one.first_time, kBatchTime));
+  one.first_time_of.try_emplace(caller.value(), kOnlyShed);
 }
 
 // A request that returns to its caller will arrive again, here or elsewhere.

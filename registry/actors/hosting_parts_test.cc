@@ -450,6 +450,8 @@ TEST(HostLoadTest, DoubtsAGuessThatKeepsANewCallerFromRunning) {
   load.NoteShed(work, slow);
   EXPECT_EQ(load.FirstTime(work, newcomer, raft::Millis(5'000)), kBatchTime);
   EXPECT_EQ(load.FirstTime(work, slow, raft::Millis(300)), raft::Millis(2'000));
+  load.NoteFirstRun(work, newcomer, raft::Millis(900));
+  EXPECT_EQ(load.FirstTime(work, newcomer, {}), raft::Millis(900));
 }
 
 }  // namespace
