@@ -167,6 +167,7 @@ class Explorer {
   void DescribeSuccess();
   size_t FaultCount() const { return failed_->scenario().faults.size(); }
   Scenario Without(size_t begin, size_t end) const;
+  std::unique_ptr<Run> Reproduce(Scenario candidate);
   bool Try(Scenario candidate);
   void RemoveFaults();
   void RemoveConditions();
@@ -343,10 +344,10 @@ void Explorer::DescribeSuccess() {
   }
 }
 
-// Keeps the candidate if it breaks the same rule with no more faults.
-bool Explorer::Try(Scenario candidate) {
+// Returns the candidate's run if it breaks the same rule, or else null.
+std::unique_ptr<Run> Explorer::Reproduce(Scenario candidate) {
   if (shrink_time_ > kShrinkBudget) {
-    return false;
+    return nullptr;
   }
   Show("shrinking seed " + std::to_string(failed_->scenario().seed) + ": " +
        std::to_string(FaultCount()) + " faults are left");
@@ -356,8 +357,13 @@ bool Explorer::Try(Scenario candidate) {
       ToText(failed_->scenario()) + "'\n");
   auto run = std::make_unique<Run>(SettingsFor(std::move(candidate)));
   shrink_time_ += std::max(run->Wait().at_us, kSecond);
-  if (run->Wait().rule != failed_->Wait().rule ||
-      run->scenario().faults.size() > FaultCount()) {
+  return run->Wait().rule == failed_->Wait().rule ? std::move(run) : nullptr;
+}
+
+// Keeps the candidate if it breaks the same rule with no more faults.
+bool Explorer::Try(Scenario candidate) {
+  std::unique_ptr<Run> run = Reproduce(std::move(candidate));
+  if (run == nullptr || run->scenario().faults.size() > FaultCount()) {
     return false;
   }
   failed_ = std::move(run);
@@ -395,8 +401,13 @@ void Explorer::Shrink() {
   const uint64_t seed = failed_->scenario().seed;
   RemoveFaults();
   for (uint64_t i = 1; i <= kFollowingSeeds && FaultCount() > kFewFaults; ++i) {
-    if (Try(DrawScenario(seed + i, *options_))) {
+    // A failure that starts with more faults may end with fewer.
+    if (auto other = Reproduce(DrawScenario(seed + i, *options_))) {
+      std::swap(other, failed_);
       RemoveFaults();
+      if (FaultCount() > other->scenario().faults.size()) {
+        failed_ = std::move(other);
+      }
     }
   }
   RemoveConditions();
