@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/cluster/availability.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/fault_injector.h"
 #include "sim/cluster/workload.h"
@@ -129,6 +130,7 @@ class World : public NetworkSink, public ApplyWitness {
   Cluster cluster_;
   OperatorClients operators_;
   FaultInjector injector_;
+  Availability availability_{&injector_, scenario_.config};
   Narrator narrator_{&observers_, &scheduler_};
   std::unique_ptr<WorkloadSet> programs_;  // null without workloads
   bool stuck_ = false;                     // see WorkloadSet::Poll

@@ -77,7 +77,8 @@ void World::Rest() {
 // The programs' leases are too short for slow disks.
 bool World::MustServePrograms() const {
   for (Process process = FirstProgram(scenario_); process < spare_; ++process) {
-    if (!injector_.ReachesHealthyMajority(process - cluster_.size())) {
+    if (!injector_.injection().ReachesHealthyMajority(process -
+                                                      cluster_.size())) {
       return false;
     }
   }
@@ -431,11 +432,12 @@ void World::CheckService() {
     return;
   }
   for (uint32_t client = 0; client < workload_.clients(); ++client) {
-    if (!injector_.ReachesHealthyMajority(client)) {
+    if (!injector_.injection().ReachesHealthyMajority(client)) {
       workload_.Exempt(client);
     }
     workload_.CheckService(client);
   }
+  availability_.Check(&violations_);
   if (now_us == kDegradedFromUs) {
     leaders_before_faults_ = checker_.leaders();
   }

@@ -139,6 +139,7 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
   OnEvent(node, leads_in, event, stepped);
   const auto* receive = std::get_if<raft::Receive>(&event);
   if (receive != nullptr) reads_.OnReceived(*receive, raft);
+  if (receive != nullptr) view.step_down.OnMessage(receive->from);
   steady_.OnStep(node, now, event, effects);
   Report("early_denial", node,
          denials_.OnStep(node, stepped, event, effects, violations_));
@@ -274,6 +275,7 @@ void ClusterChecker::OnEvent(uint32_t node, std::optional<Term> leads_in,
     lease_ends_.OnTick(node, tick->now);
     grace_.OnTick(node, tick->now);
     deposed_answers_.OnTick(node, tick->now);
+    nodes_[node].step_down.OnTick(tick->now);
   } else if (const auto* received =
                  std::get_if<registry::ClientReceived>(&event)) {
     // What somebody asks who may not use the session is no sign of its life.

@@ -40,6 +40,7 @@
 #include "sim/checkers/read_indexes.h"
 #include "sim/checkers/registry_checkers.h"
 #include "sim/checkers/steady_progress.h"
+#include "sim/checkers/step_down.h"
 #include "sim/world/scheduler.h"
 
 namespace raregistry::sim {
@@ -102,6 +103,13 @@ class ClusterChecker {
           Violation::Kind::kLiveness, "steady_progress",
           ToString(nodes_[node].raft->config().self) + ": " + stands);
     }
+    if (const raft::Raft& raft = *nodes_[node].raft;
+        raft.role() == raft::Role::kLeader) {
+      nodes_[node].step_down.OnLeads(
+          {raft.config().self, raft.term(), raft.members_index(),
+           raft.members(), raft.config().election},
+          violations_);
+    }
     lease_ends_.OnSleep(node, wake, violations_);
     grace_.OnSleep(node, wake, violations_);
   }
@@ -155,6 +163,7 @@ class ClusterChecker {
     // In force there, or at its death.
     raft::Index members_index;
     raft::Membership members;
+    StepDown step_down;
   };
 
   void Report(std::string_view checker, uint32_t node, std::string text);

@@ -65,6 +65,8 @@ Strike FaultInjector::Aim(size_t fault) const {
 
 void FaultInjector::Begin(Strike strike, const Fault& fault) {
   ++happened_;
+  changed_at_ = at_.scheduler->now();
+  all_or_nothing_ &= HasTrait<kAllOrNothing>(fault);
   at_.strikes.push_back(std::move(strike));
   at_.Report({WhyWithoutEffect(fault, *at_.cluster, *at_.clients)});
   const auto inject = [&]<typename T>(const T& one) {
@@ -183,6 +185,7 @@ void FaultInjector::End(Active* active) {
     at_.strikes[active->strike].withheld = true;
   }
   active->over = true;
+  changed_at_ = at_.scheduler->now();
   upsets_ += healed_;
   active->lasting.end();
 }

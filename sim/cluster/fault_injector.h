@@ -47,8 +47,11 @@ class FaultInjector {
   void SettleArmed() { at_.SettleArmed(); }
   // The faults that Heal began.
   const std::vector<Fault>& lingering() const { return lingering_; }
-  bool ReachesHealthyMajority(uint32_t client) const {
-    return at_.ReachesHealthyMajority(client);
+  const Injection& injection() const { return at_; }
+  // When a fault last began or ended. It is empty once a fault has begun that
+  // is not kAllOrNothing.
+  std::optional<Instant> unchanged_since() const {
+    return all_or_nothing_ ? std::optional(changed_at_) : std::nullopt;
   }
 
  private:
@@ -82,6 +85,8 @@ class FaultInjector {
   uint32_t sick_ = 0;
   bool restless_ = false;
   uint64_t upsets_ = 0;
+  Instant changed_at_;
+  bool all_or_nothing_ = true;
 };
 
 }  // namespace raregistry::sim

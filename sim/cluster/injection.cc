@@ -1,7 +1,9 @@
 #include "sim/cluster/injection.h"
 
 #include <algorithm>
-#include <bit>
+#include <numeric>
+
+#include "sim/checkers/log/electorate.h"
 
 namespace raregistry::sim {
 namespace {
@@ -36,34 +38,50 @@ uint32_t Injection::MarkUnhealthy(const Victim& victim, int64_t length_us) {
   return node;
 }
 
-bool Injection::ReachesHealthyMajority(uint32_t client) const {
+uint32_t Injection::ReachedBy(Process from) const {
+  uint32_t reached = 0;
+  for (Process to = 0; to < cluster->size(); ++to) {
+    if (!network->Blocked(from, to) && !network->Blocked(to, from)) {
+      reached |= 1U << to;
+    }
+  }
+  return reached;
+}
+
+std::vector<uint32_t> Injection::HealthyMajorities() const {
   const uint32_t nodes = cluster->size();
-  uint32_t unhealthy = 0;
-  for (const auto& [node, until] : unhealthy_until_) {
-    if (scheduler->now() < until || !cluster->up(node)) {
-      unhealthy |= 1U << node;
+  std::vector<uint32_t> groups(AllOf(nodes));
+  std::iota(groups.begin(), groups.end(), 1);
+  uint32_t informed = 0;  // A node that waits to be added knows no voters.
+  for (uint32_t node = 0; node < nodes; ++node) {
+    const auto until = unhealthy_until_.find(node);
+    const bool healthy =
+        cluster->up(node) && cluster->replica(node) != nullptr &&
+        (until == unhealthy_until_.end() || until->second <= scheduler->now());
+    const uint32_t reached = healthy ? ReachedBy(node) : 0;
+    std::vector<Electorate> voters;
+    if (healthy) {
+      voters = ElectoratesOf(cluster->replica(node)->node().raft().members());
     }
+    informed |= voters.empty() ? 0 : 1U << node;
+    std::erase_if(groups, [&](uint32_t group) {
+      const auto decides = [group](Electorate one) {
+        return HasMajority(one, group);
+      };
+      return (group >> node & 1) != 0 &&
+             ((group & ~reached) != 0 || !std::ranges::all_of(voters, decides));
+    });
   }
-  const auto reached_by = [&](Process from) {
-    uint32_t reached = 0;
-    for (Process to = 0; to < nodes; ++to) {
-      if (!network->Blocked(from, to) && !network->Blocked(to, from)) {
-        reached |= 1U << to;
-      }
-    }
-    return reached & ~unhealthy;
-  };
-  for (uint32_t set = (1U << nodes) - 1; set > 0; --set) {
-    bool serves = static_cast<uint32_t>(std::popcount(set)) > nodes / 2 &&
-                  (set & reached_by(nodes + client)) != 0;
-    for (Process node = 0; serves && node < nodes; ++node) {
-      serves = (set >> node & 1) == 0 || (set & ~reached_by(node)) == 0;
-    }
-    if (serves) {
-      return true;
-    }
-  }
-  return false;
+  std::erase_if(groups,
+                [&](uint32_t group) { return (group & informed) == 0; });
+  return groups;
+}
+
+bool Injection::ReachesHealthyMajority(uint32_t client) const {
+  const uint32_t reached = ReachedBy(cluster->size() + client);
+  return std::ranges::any_of(HealthyMajorities(), [reached](uint32_t group) {
+    return (group & reached) != 0;
+  });
 }
 
 // Adds to the record of the fault that is beginning.

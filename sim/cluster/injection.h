@@ -60,8 +60,13 @@ class Injection {
   }
   // Resolves the victim, and exempts it from ReachesHealthyMajority.
   uint32_t MarkUnhealthy(const Victim& victim, int64_t length_us);
-  // Whether the client reaches a node of a fully connected majority in which no
-  // node is stopped or has a full or hung disk, or has only just recovered.
+  // The fully connected groups that contain a majority of each set of voters in
+  // their nodes' logs. No node in them is stopped, has a full or hung disk, or
+  // has only just recovered. A group has one bit for each node.
+  std::vector<uint32_t> HealthyMajorities() const;
+  // The nodes to which the process has working links in both directions.
+  uint32_t ReachedBy(Process from) const;
+  // Whether the client reaches a node of one of the HealthyMajorities.
   bool ReachesHealthyMajority(uint32_t client) const;
 
   void Report(const Deviation& deviation);

@@ -139,6 +139,12 @@ class Workload : public ApplyWitness {
   // majority. The time for its next write counts from the last call, and the
   // rules about its session and its view resume after that write.
   void Exempt(uint32_t client);
+  struct Wait {
+    Instant since;        // The client has been writing without success.
+    std::string failure;  // its last one
+  };
+  // For a client that is up, in a degraded cluster.
+  Wait WaitOf(uint32_t client) const;
 
   // Everybody makes one more call, which must be answered: see Unanswered().
   void AskForProgress();

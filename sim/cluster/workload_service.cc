@@ -62,6 +62,10 @@ void Workload::Exempt(uint32_t client) {
   cut_off.recovering = true;
 }
 
+Workload::Wait Workload::WaitOf(uint32_t client) const {
+  return {clients_[client]->served_at, clients_[client]->write_failure};
+}
+
 void Workload::CheckService(uint32_t client) {
   Client& served = at(client);
   if (!served.self.up()) {

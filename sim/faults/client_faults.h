@@ -10,7 +10,7 @@ namespace raregistry::sim {
 struct ClientCrash {
   static constexpr std::string_view kName = "ClientCrash";
   static constexpr FaultFacts kFacts{
-      Family::kClient, kProcessProfile, kNeedsClientUp,
+      Family::kClient, kProcessProfile, kNeedsClientUp | kAllOrNothing,
       "ClientCrash client=0 length=1s",
       "The client dies, and later starts again with a new session."};
   uint32_t client = 0;
@@ -41,7 +41,7 @@ struct ClientPause {
 struct ClientCut {
   static constexpr std::string_view kName = "ClientCut";
   static constexpr FaultFacts kFacts{
-      Family::kClient, kNetProfile, kMayHitPrograms,
+      Family::kClient, kNetProfile, kMayHitPrograms | kAllOrNothing,
       "ClientCut client=0 members=n1,n2 length=1s",
       "The client cannot reach the listed nodes. With `refuse`, its "
       "connections are refused instead of silent."};

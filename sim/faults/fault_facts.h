@@ -54,6 +54,8 @@ enum FaultTrait : uint32_t {
   // With WorldConfig::program_links, `client` may be a process of a workload.
   kMayHitPrograms = 1 << 14,
   kMayFollowHeal = 1 << 15,
+  // Each link and process stays healthy, or is completely cut or down.
+  kAllOrNothing = 1 << 16,
 };
 
 struct FaultFacts {

@@ -12,7 +12,7 @@ namespace raregistry::sim {
 struct Partition {
   static constexpr std::string_view kName = "Partition";
   static constexpr FaultFacts kFacts{
-      Family::kNetwork, kNetProfile, kNoTraits,
+      Family::kNetwork, kNetProfile, kAllOrNothing,
       "Partition side=leader length=1s",
       "The listed nodes are cut off from the other nodes, but clients reach "
       "both sides. `with` adds a node to the side."};
@@ -42,7 +42,7 @@ struct Partition {
 struct Clog {
   static constexpr std::string_view kName = "Clog";
   static constexpr FaultFacts kFacts{
-      Family::kNetwork, kNetProfile, kNoTraits,
+      Family::kNetwork, kNetProfile, kAllOrNothing,
       "Clog from=n1 to=client0 length=1s",
       "One direction holds its data back, and then delivers it in a burst."};
   Process from = 0;
@@ -142,7 +142,8 @@ struct Weather {
 // leader can be given any place in it.
 struct Topology {
   static constexpr std::string_view kName = "Topology";
-  static constexpr FaultFacts kFacts{Family::kNetwork, kNetProfile, kNoTraits,
+  static constexpr FaultFacts kFacts{Family::kNetwork, kNetProfile,
+                                     kAllOrNothing,
                                      "Topology cuts=n1>n2,n3>n1 length=1s",
                                      "The listed directions are cut. `first` "
                                      "is needed only if `cuts` is a bit mask."};
@@ -161,7 +162,7 @@ struct Topology {
 struct Isolate {
   static constexpr std::string_view kName = "Isolate";
   static constexpr FaultFacts kFacts{Family::kNetwork, kNetProfile,
-                                     kNeedsVictimUpSometime,
+                                     kNeedsVictimUpSometime | kAllOrNothing,
                                      "Isolate victim=n2 length=1s",
                                      "The node is cut off from all nodes and "
                                      "clients, or only from the node `peer`."};

@@ -13,9 +13,9 @@ namespace raregistry::sim {
 // Asks the leader to hand over.
 struct TransferLeader {
   static constexpr std::string_view kName = "Transfer";
-  static constexpr FaultFacts kFacts{Family::kOperator, kNoProfile,
-                                     kNeedsOperator, "Transfer to=follower",
-                                     "The leader is asked to hand over."};
+  static constexpr FaultFacts kFacts{
+      Family::kOperator, kNoProfile, kNeedsOperator | kAllOrNothing,
+      "Transfer to=follower", "The leader is asked to hand over."};
   Victim to;
   std::string Words(const FaultWords& say) const {
     return "the leader is asked to hand over to " + say.Who(to);
@@ -28,7 +28,7 @@ struct TransferLeader {
 struct Reconfigure {
   static constexpr std::string_view kName = "ChangeMembers";
   static constexpr FaultFacts kFacts{
-      Family::kOperator, kNoProfile, kNeedsOperator,
+      Family::kOperator, kNoProfile, kNeedsOperator | kAllOrNothing,
       "ChangeMembers remove=leader",
       "The leader gets all these changes in one request. Each field is a list "
       "of nodes or roles. `add` adds a learner that votes once it has caught "

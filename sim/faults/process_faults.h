@@ -12,8 +12,8 @@ namespace raregistry::sim {
 struct Crash {
   static constexpr std::string_view kName = "Crash";
   static constexpr FaultFacts kFacts{
-      Family::kProcess, kDiskProfile | kProcessProfile, kNeedsVictimUp,
-      "Kill victim=leader length=1s",
+      Family::kProcess, kDiskProfile | kProcessProfile,
+      kNeedsVictimUp | kAllOrNothing, "Kill victim=leader length=1s",
       "SIGKILL; written data survives. Another name is Crash. `Power` is Crash "
       "with power=yes: the machine loses power, and with it data that was not "
       "synced."};
@@ -149,7 +149,7 @@ struct CrashLoop {
 struct CleanStop {
   static constexpr std::string_view kName = "CleanStop";
   static constexpr FaultFacts kFacts{
-      Family::kProcess, kProcessProfile, kNeedsVictimUp,
+      Family::kProcess, kProcessProfile, kNeedsVictimUp | kAllOrNothing,
       "Stop victim=leader length=1s",
       "SIGTERM; a leader hands over first. Another name is CleanStop."};
   Victim victim;

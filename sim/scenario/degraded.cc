@@ -3,6 +3,8 @@
 // checks that clients are served meanwhile. The heal only precedes the final
 // comparison of the nodes.
 #include <algorithm>
+#include <array>
+#include <bit>
 #include <utility>
 #include <vector>
 
@@ -58,7 +60,7 @@ class DegradedDraw {
   // Consecutive seeds take the situations in turn, so a few seeds cover all.
   void DrawFaults() {
     at_us_ += draws_.Between(kSecond, 3 * kSecond);
-    switch (options_.seed % 8) {
+    switch (options_.seed % 10) {
       case 0:
         return FillDisks(nodes_, 0);
       case 1:
@@ -75,8 +77,10 @@ class DegradedDraw {
         return OnMinority([this](Victim one) { CutOneWay(one); });
       case 6:
         return CutClientsFromLeader();
-      default:
+      case 7:
         return CutClientsAtRandom();
+      default:
+        return SplitMembers();
     }
   }
 
@@ -178,6 +182,71 @@ class DegradedDraw {
     if (draws_.Chance(300'000)) {
       StopLater({Victim::kLeader});
     }
+  }
+
+  // Returns a random set of nodes, with one bit for each.
+  uint32_t DrawGroup() {
+    return 1 + static_cast<uint32_t>(draws_.Below((1U << nodes_) - 1));
+  }
+
+  // Keeps the links inside a group, and cuts those that leave it.
+  void CutAround(uint32_t group, int64_t length_us) {
+    const uint64_t shape = draws_.Below(5);
+    uint64_t cuts = 0;
+    for (uint32_t from = 0; from < nodes_; ++from) {
+      for (uint32_t to = 0; to < nodes_; ++to) {
+        const bool from_group = (group >> from & 1) != 0;
+        const bool to_group = (group >> to & 1) != 0;
+        const std::array cut = {
+            from_group != to_group, from_group && !to_group,
+            !from_group && to_group, !from_group || !to_group,
+            (!from_group || !to_group) && draws_.Chance(500'000)};
+        cuts |= uint64_t{from != to && cut[shape]} << (8 * from + to);
+      }
+    }
+    if (cuts != 0) {
+      Add(Topology{{0},
+                   cuts,
+                   static_cast<SimNetwork::Block>(draws_.Below(2)),
+                   length_us});
+    }
+  }
+
+  // The last partition leaves a majority of the voters connected. Some nodes
+  // may become learners long before it, or while it begins.
+  void SplitMembers() {
+    scenario_.config.lease_us = 4 * kSecond * nodes_;
+    const uint32_t all = (1U << nodes_) - 1;
+    // The workloads of `mixed` assume that all nodes vote.
+    const uint32_t voters =
+        scenario_.config.program_links || draws_.Chance(400'000) ? all
+                                                                 : DrawGroup();
+    Reconfigure change;
+    for (uint32_t node = 0; node < nodes_; ++node) {
+      if ((voters >> node & 1) == 0) {
+        change.learner.push_back({node});
+      }
+    }
+    const bool overlaps = draws_.Chance(300'000);
+    if (voters != all) {
+      Add(change);
+      at_us_ += overlaps ? draws_.Between(0, 8 * kMillisecond) : kSecond;
+    }
+    if (draws_.Chance(300'000)) {
+      const int64_t length_us = draws_.Between(kMillisecond, 5 * kSecond);
+      CutAround(DrawGroup(), length_us);
+      at_us_ += length_us;
+    }
+    uint32_t group = DrawGroup();
+    while (group == all ||
+           2 * std::popcount(group & voters) <= std::popcount(voters)) {
+      group = DrawGroup();
+    }
+    CutAround(group, kForever);
+    if (draws_.Chance(300'000)) {
+      StopLater({static_cast<uint32_t>(std::countr_one(group))});
+    }
+    at_us_ += kSecond * nodes_;  // for a client that tries every node
   }
 
   void DrawWorkload() {

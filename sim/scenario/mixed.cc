@@ -202,7 +202,9 @@ void MakeDegraded(Scenario* scenario) {
   if (config.distance.round_trip_us > 0) return;  // Its limits assume none.
   const Scenario degraded =
       DrawDegraded({.seed = scenario->seed, .operations_per_second = 0},
-                   {.nodes = config.nodes, .clients = AllClients(*scenario)});
+                   {.nodes = config.nodes,
+                    .clients = AllClients(*scenario),
+                    .program_links = true});
   config = {.nodes = config.nodes,
             .clients = config.clients,
             .heartbeat_us = config.heartbeat_us,

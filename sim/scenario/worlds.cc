@@ -323,7 +323,7 @@ std::vector<WorldKind> MakeWorldKinds() {
                           {kCorners,
                            "slow_link_catch_up log_stands_still watch_time"},
                           {kDegraded,
-                           "writes_commit names_kept views_recent "
+                           "availability writes_commit names_kept views_recent "
                            "views_catch_up leader_stays"},
                           {kDisk, "lost_copy"}},
        .has_programs = false},
