@@ -54,8 +54,9 @@ class RejoinWorkload : public ProgramWorkload {
 
   bool ExcusesStall() override {
     if (cluster_->enrollment() == nullptr) return false;
-    // The operator has removed a voter while corruption was still undetected.
-    if (removing_ && cluster_->effects().copies_refused > 0 &&
+    // The voters have changed while corruption was still undetected.
+    const bool changes = removing_ || host_->scenario.config.first_voters > 0;
+    if (changes && cluster_->effects().copies_refused > 0 &&
         !cluster_->Recoverable()) {
       return true;
     }
