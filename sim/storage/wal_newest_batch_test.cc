@@ -246,7 +246,7 @@ TEST_F(NewestBatch, ARestartKeepsTheReservedSpace) {
   disk_.Kill();
   disk_.set_capacity(1);
   storage_ = std::move(Start(&disk_).value().storage);
-  EXPECT_EQ(disk_.Peek("data/n1/wal/000000000003.wal")->size(), size);
+  EXPECT_EQ(disk_.Peek(kSegment).value().size(), size);
   EXPECT_NE(disk_.Peek("data/n1/wal/reserve"), std::nullopt);
 }
 
@@ -257,15 +257,16 @@ TEST_F(NewestBatch, ASpareGetsItsNameOnlyAfterItsSync) {
   int syncs = 0;
   bool named = false;
   disk_.set_hook([&](const FileOperation& operation) {
-    if (operation.kind == FileOperation::Kind::kSync) {
+    if (operation.kind == FileOperation::Kind::kSync &&
+        operation.path.ends_with("next.tmp")) {
       ++syncs;
-      named |= operation.path.ends_with("spare2");
+      named |= disk_.Peek("data/n1/wal/spare2").has_value();
     }
     return absl::OkStatus();
   });
   ASSERT_TRUE(Start(&disk_).ok());
   disk_.set_hook(nullptr);
-  EXPECT_GE(syncs, 2);
+  EXPECT_GE(syncs, 1);
   EXPECT_FALSE(named);
   EXPECT_NE(disk_.Peek("data/n1/wal/spare2"), std::nullopt);
 }
