@@ -4,11 +4,13 @@
 #include <initializer_list>
 
 #include "raft/base/check.h"
+#include "registry/client/client_options.h"
 #include "sim/scenario/coincidences.h"
 #include "sim/scenario/extremes.h"
 #include "sim/scenario/features.h"
 #include "sim/scenario/parts.h"
 #include "sim/scenario/releases.h"
+#include "sim/scenario/workloads.h"
 #include "sim/world/durations.h"
 #include "sim/world/random.h"
 
@@ -143,6 +145,13 @@ int64_t Scenario::ProgressUs() const {
     if (length_us == 0) continue;
     const int64_t ends_us = plan.heal_at_us + length_us;
     progress_us = std::max(progress_us, ends_us - LeaderDueUs() + kProgressUs);
+  }
+  // A distant client has the default options. It may try every node that is no
+  // member, and backs off after each.
+  if (config.distance.round_trip_us > 0 &&
+      (config.first_voters > 0 || ChangesMembers(*this))) {
+    progress_us +=
+        (config.nodes - 1) * registry::ClientOptions().backoff_max.value();
   }
   return progress_us;
 }
