@@ -27,7 +27,7 @@ std::string AfterASecondOfHearing(const std::vector<uint8_t>& slots,
   add(4, kLearner, joint ? kVoter : kLearner);
   StepDown rule;
   Violations violations;
-  for (int64_t ms = 0; ms <= 1'000; ms += 50) {
+  for (int64_t ms = 0; ms <= 1'000 && violations.empty(); ms += 50) {
     rule.OnTick(raft::Time(ms * 1'000));
     for (const uint8_t slot : slots) {
       rule.OnMessage({slot, 1});

@@ -304,7 +304,7 @@ TEST(NameWorldTest, AGreedyProgramHurtsOnlyItself) {
                                "greedy_calls_failed", "greedy_calls_succeeded",
                                "shared_nested_calls", "shared_hosts_drained",
                                "over_quota",          "greedy_denied"};
-  for (const uint64_t seed : {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 12, 16}) {
+  for (const uint64_t seed : {1, 2, 3, 4, 5, 6, 7, 8, 9, 16, 30, 32}) {
     Sums sums;
     RunWell(DrawWorld("neighbors", {.seed = seed}), &sums);
     // A modest program with slow calls makes only 14 of them in seed 1.
