@@ -86,8 +86,9 @@ std::vector<ActivationId> Placement::OnTick(
     const ListedHost* best = BestHost(hosts(), cursor_, usable);
     if (best == nullptr || best->identity == env->identity) continue;
     const auto [older, is_new] = is_older.try_emplace(best, false);
-    if (is_new && own != hosts().end())
+    if (is_new && own != hosts().end()) {
       older->second = best->LacksMethodOf(*own);
+    }
     if (!older->second) moves.push_back(next->second);
   }
   const auto pause = static_cast<int64_t>(moves.size() * 1'000'000 / rate_);

@@ -118,7 +118,7 @@ class ThreadShares {
   uint64_t paying_weight_ = 0;                     // a part of that
   absl::flat_hash_map<uint64_t, Caller> callers_;  // never iterated
   size_t slow_ = 0;  // claims that are far slower than the average
-  absl::btree_multiset<raft::Time> overdue_;       // of the claims
+  absl::btree_multiset<raft::Time> overdue_;  // of the claims
   raft::Time strained_until_;
   bool strained_ = false;
 };

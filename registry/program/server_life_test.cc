@@ -119,7 +119,8 @@ TEST_F(ServerLifeTest, AHungStepGivesUpOnlyTheMessagesThatAreAboutToExpire) {
   life_.mailbox().Put({.ticket = {.id = 1}});
   for (const uint64_t ms : {5'100, 6'000}) {
     life_.mailbox().Put(
-        {.ticket = {.id = ms}, .deadline = now_ + raft::Millis(ms)});
+        {.ticket = {.id = ms},
+         .deadline = now_ + raft::Millis(static_cast<int64_t>(ms))});
   }
   EXPECT_FALSE(life_.Inspect(now_ + raft::Millis(4'999))->hangs);
   const auto hang = life_.Inspect(now_ + raft::Millis(5'000));

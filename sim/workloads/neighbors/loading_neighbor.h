@@ -39,8 +39,8 @@ struct NeighborLoad {
   uint32_t calls = 0;  // per second, like the next two
   uint32_t writes = 0;
   uint32_t reads = 0;
-  uint32_t keys = 1;  // of each process
-  bool waits = false;  // It has at most one call in flight for each key.
+  uint32_t keys = 1;        // of each process
+  bool waits = false;       // It has at most one call in flight for each key.
   std::string actors = {};  // the prefix of their keys, if not its own
   const char* method = "work";
   int64_t handler_us = 0;  // on average

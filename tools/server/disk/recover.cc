@@ -175,8 +175,8 @@ void KeepFiles(const std::filesystem::path& from,
          std::filesystem::directory_iterator(from / directory)) {
       const std::string name = file.path().filename();
       if (name.starts_with("spare") || name == "reserve") continue;  // zeros
-      if (name.ends_with(".tmp")) continue;                // never read
-      if (name.ends_with(".old")) continue;                // the archive
+      if (name.ends_with(".tmp")) continue;  // never read
+      if (name.ends_with(".old")) continue;  // the archive
       KeepFile(file.path(), to / directory / name, directory == "snapshots");
     }
   }
