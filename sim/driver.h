@@ -13,6 +13,7 @@
 #include "sim/cluster/workload.h"
 #include "sim/elections.h"
 #include "sim/judgments.h"
+#include "sim/service_watch.h"
 #include "sim/simulation.h"
 #include "sim/workload_set.h"
 #include "sim/world/scheduler.h"
@@ -54,6 +55,7 @@ class World : public NetworkSink, public ApplyWitness {
       workload_.OnNetworkInput(process, std::move(input));
     }
   }
+  ProcessWitness* witness() override { return service_.witness(); }
   void OnApply(const raft::Entry& entry,
                const std::optional<registry::Command>& command,
                const registry::CommandReply& reply) override {
@@ -75,12 +77,14 @@ class World : public NetworkSink, public ApplyWitness {
     kRest,
     kSettle,
     kRestEarly,
-    kAftermath
+    kAftermath,
+    kCalm
   };
 
   static constexpr int64_t kPollUs = 20'000;
 
   void SchedulePhases();
+  void Run(const SimEvent& event);
   void OnMembers();
   void DigestState(bool disks);
   void Dispatch(const SimEvent& event);
@@ -122,7 +126,8 @@ class World : public NetworkSink, public ApplyWitness {
   const Process spare_ = SpareProcess(scenario_);
   Scheduler scheduler_;
   Violations violations_;
-  JudgmentLog judgments_;
+  JudgmentLog judgments_{scenario_.config.nodes};
+  ServiceWatch service_{scenario_.config, &scheduler_, &violations_};
   Trail trail_;
   SimNetwork network_;
   Workload workload_;

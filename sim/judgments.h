@@ -6,8 +6,10 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "sim/checkers/log/violation.h"
@@ -18,7 +20,13 @@ namespace raregistry::sim {
 // Follows the judgments of one run.
 class JudgmentLog {
  public:
-  JudgmentCounts* counts() { return &counts_; }
+  explicit JudgmentLog(uint32_t nodes) : counts_(nodes + 1) {}
+
+  JudgmentCounts* counts() { return &counts_.back(); }
+  // The judgments during an event of a node count for that node.
+  JudgmentCounts* counts(const SimEvent& event);
+  // From now on, judgments count as made after the faults that hit each node.
+  void OnHeal(const FaultPlan& plan, const std::vector<Strike>& strikes);
   // Call this regularly, with the counters of the run so far. Only the later
   // judgments count as made after the faults that these show.
   void NoteFaults(const SimulationResult& so_far);
@@ -26,7 +34,11 @@ class JudgmentLog {
   void AddTo(SimulationResult* result) const;
 
  private:
-  JudgmentCounts counts_;
+  JudgmentCounts Sum() const;
+
+  std::vector<JudgmentCounts> counts_;  // of each node, and then all others
+  std::vector<JudgmentCounts> counts_at_heal_;
+  std::set<std::pair<uint32_t, std::string_view>> hits_;  // nodes and faults
   std::map<std::string_view, JudgmentCounts> counts_before_family_;
 };
 
@@ -40,6 +52,10 @@ struct Meetings {
 };
 Meetings MeetingsOf(const std::vector<Count>& sums, std::string_view rule,
                     std::string_view family);
+// Likewise, the nodes that a rule judged after the heal, although a fault with
+// this name had hit them.
+Meetings MeetingsAtVictims(const std::vector<Count>& sums,
+                           std::string_view rule, std::string_view fault);
 
 }  // namespace raregistry::sim
 

@@ -20,7 +20,7 @@ class JudgmentsTest : public testing::Test {
 
   // The rule `queue` judges only before a node is killed.
   void AddRunWithKill() {
-    JudgmentLog log;
+    JudgmentLog log(/*nodes=*/3);
     Violations violations;
     violations.CountJudgmentsIn(log.counts());
     SimulationResult result;
@@ -44,6 +44,25 @@ TEST_F(JudgmentsTest, ARuleThatStopsAtAFaultSleeps) {
   AddRunWithKill();
   EXPECT_EQ(SleepingRules(Sums()), std::vector<std::string>{"queue+kill"});
   EXPECT_EQ(TimesJudged(Sums(), "bounds"), 40U);
+}
+
+TEST_F(JudgmentsTest, ARuleThatExemptsTheVictimForGoodSleeps) {
+  const FaultPlan plan{.faults = {{.fault = Pause{{1}}}}};
+  for (int run = 0; run < 30; ++run) {
+    JudgmentLog log(/*nodes=*/3);
+    const auto judge = [&log](Process node, const char* rule) {
+      ++(*log.counts({SimEvent::Kind::kTurn, node}))[rule];
+    };
+    judge(1, "queue");
+    log.OnHeal(plan, {Strike{}});
+    judge(0, "queue");
+    judge(1, "bounds");
+    judge(2, "queue");
+    SimulationResult result;
+    log.AddTo(&result);
+    Add(result);
+  }
+  EXPECT_EQ(SleepingRules(Sums()), std::vector<std::string>{"queue@Pause"});
 }
 
 TEST_F(JudgmentsTest, CountingDoesNotChangeARun) {

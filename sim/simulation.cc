@@ -48,6 +48,7 @@ void World::SchedulePhases() {
       scenario_.plan.heal_at_us > kDegradedSettleUs) {
     at(scenario_.plan.heal_at_us - kDegradedSettleUs, kRestEarly);
   }
+  if (programs_ && config.calm_us > 0) at(config.calm_us, kCalm);
   programs_ ? at(config.length_us, kRest) : at(scenario_.EndUs(), kEnd);
 }
 
@@ -158,19 +159,7 @@ SimulationResult World::Run() {
       kEventsPerSecondMax *
       static_cast<uint64_t>(scenario_.EndUs() / kSecond + 1);
   while (!over_ && violations_.empty() && !scheduler_.empty()) {
-    const SimEvent event = scheduler_.Pop();
-    ++events_;
-    if (!programs_ || !programs_->OnEvent(event)) Dispatch(event);
-    if (programs_) programs_->AfterEvent(event);
-    if (injector_.restless() || injector_.sick() != 0) {
-      recent_leader_.Observe(cluster_, scheduler_.now());
-    }
-    if (members_seen_ != checker_.members_seen()) OnMembers();
-    if (events_ % kEventsPerStateDigest == 0 && !programs_) {
-      DigestState(DisksAreDue(events_));
-    }
-    if (events_ % kEventsPerStateDigest == 0) NoteFaultFamilies();
-    if (narrator_.wanted()) Narrate(event);
+    Run(scheduler_.Pop());
     if (events_ >= events_max) {
       violations_.Add(Violation::Kind::kLiveness, "event_storm",
                       "more than " + std::to_string(events_max) + " events");
@@ -189,6 +178,26 @@ SimulationResult World::Run() {
   }
   if (observers_.counts_judgments) judgments_.AddTo(&result);
   return result;
+}
+
+void World::Run(const SimEvent& event) {
+  ++events_;
+  if (observers_.counts_judgments) {
+    violations_.CountJudgmentsIn(judgments_.counts(event));
+  }
+  if (event.kind == SimEvent::Kind::kFault) service_.BeforeFault();
+  if (!programs_ || !programs_->OnEvent(event)) Dispatch(event);
+  if (programs_) programs_->AfterEvent(event);
+  service_.AfterEvent(injector_, checker_, programs_.get());
+  if (injector_.restless() || injector_.sick() != 0) {
+    recent_leader_.Observe(cluster_, scheduler_.now());
+  }
+  if (members_seen_ != checker_.members_seen()) OnMembers();
+  if (events_ % kEventsPerStateDigest == 0 && !programs_) {
+    DigestState(DisksAreDue(events_));
+  }
+  if (events_ % kEventsPerStateDigest == 0) NoteFaultFamilies();
+  if (narrator_.wanted()) Narrate(event);
 }
 
 void World::NoteFaultFamilies() {
@@ -328,11 +337,14 @@ void World::OnPhase(uint64_t phase) {
         points_passed_.push_back(cluster_.points_passed(i));
       }
       CountUpsetsFromNow();
+      judgments_.OnHeal(scenario_.plan, injector_.strikes());
       return injector_.Heal();
     case kRestEarly:
       programs_->EndFaults();
       if (MustServePrograms()) Rest();
       return;
+    case kCalm:
+      return programs_->Calm();
     case kRest:
       return Rest();
     case kSettle:

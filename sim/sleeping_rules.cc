@@ -125,6 +125,13 @@ std::vector<std::string> SleepingRules(const std::vector<Count>& sums) {
         pairs.push_back(PairName(rule.name, family));
       }
     }
+    for (const Fault& fault : AllFaultKinds()) {
+      const Meetings meetings =
+          MeetingsAtVictims(sums, rule.name, NameOf(fault));
+      if (meetings.expected >= kMeetingsExpected && meetings.seen == 0) {
+        pairs.push_back(rule.name + "@" + std::string(NameOf(fault)));
+      }
+    }
   }
   return pairs;
 }

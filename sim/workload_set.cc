@@ -1,5 +1,6 @@
 #include "sim/workload_set.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -82,7 +83,26 @@ void WorkloadSet::OnRecovery(const std::string& text) {
   for (const auto& workload : workloads_) workload->OnRecovery();
 }
 
+void WorkloadSet::Calm() {
+  if (calm_since_.has_value()) return;
+  narrator_->Say("the clients' faults end");
+  calm_since_ = host_.scheduler->now();
+  host_.faults.Rest();
+  if (embedded_.has_value()) host_.cluster->Heal();  // From the hosts' faults.
+  for (const auto& [process, client] : host_.clients) client->Calm();
+}
+
+std::optional<Instant> WorkloadSet::FaultyUntil() const {
+  if (cluster_was_lost() && !disaster_->Unfinished().checker.empty()) {
+    return host_.scheduler->now();
+  }
+  if (std::ranges::all_of(workloads_, &ProgramWorkload::HasNoFaults)) return {};
+  return std::max(calm_since_.value_or(host_.scheduler->now()),
+                  host_.faults.stalled_until());
+}
+
 void WorkloadSet::Rest() {
+  calm_since_ = calm_since_.value_or(host_.scheduler->now());
   narrator_->Say("the clients rest");
   host_.faults.Rest();
   if (embedded_.has_value()) host_.cluster->Heal();  // From the hosts' faults.

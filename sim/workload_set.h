@@ -32,6 +32,10 @@ class WorkloadSet : public ApplyWitness {
                const registry::CommandReply& reply) override;
 
   void EndFaults() { host_.faults.Rest(); }  // of the programs
+  // Also ends the trouble that their own actions cause.
+  void Calm();
+  // Until when the programs have faults, as far as that is known now.
+  std::optional<Instant> FaultyUntil() const;
   // Also ends their actions.
   void Rest();
   // Call this regularly after Rest. kStuck ends the run; it comes with a
@@ -55,6 +59,7 @@ class WorkloadSet : public ApplyWitness {
   std::vector<std::unique_ptr<ProgramWorkload>> workloads_;
   std::optional<EmbeddedMembers> embedded_;
   std::unique_ptr<Disaster> disaster_;
+  std::optional<Instant> calm_since_;
 };
 
 }  // namespace raregistry::sim

@@ -151,6 +151,8 @@ class Activations {
   }
 
  private:
+  friend class HostAudit;  // for sim/contracts
+
   struct Host {
     std::string type;
     bool durable = false;

@@ -80,6 +80,8 @@ class ActorHosting {
   size_t entries() const;
 
  private:
+  friend class HostAudit;  // for sim/contracts
+
   HostedActor Find(ActivationId id);
   // An actor that has lost its name ignores the responses that it was waiting
   // for.

@@ -341,6 +341,10 @@ std::vector<std::string> ActorRuntime::TakeReports(LinkId link) {
   return reports;
 }
 
+const ActorHosting& ActorRuntime::hosted_actors() const {
+  return parts_->hosting;
+}
+
 const ActorSessions& ActorRuntime::sessions() const {
   return parts_->env.sessions;
 }

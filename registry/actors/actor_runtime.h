@@ -19,6 +19,8 @@
 
 namespace raregistry::registry {
 
+class ActorHosting;
+
 // The numbers of a Program's sessions.
 inline constexpr uint32_t kCallerSession = 0;  // holds the caller's receipts
 inline constexpr uint32_t kVolatileSession =
@@ -123,6 +125,7 @@ class ActorRuntime {
   std::vector<std::string> TakeReports(LinkId link);
 
   const ActorSessions& sessions() const;
+  const ActorHosting& hosted_actors() const;  // for checkers
   // Whether a host has not drained yet, and still has its lease.
   bool hosting() const;
   bool calling() const;

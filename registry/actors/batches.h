@@ -97,6 +97,8 @@ class Batches {
   }
 
  private:
+  friend class HostAudit;  // for sim/contracts
+
   // An actor's request to run a batch of calls.
   struct Turn {
     WaitingCall call = {};

@@ -72,6 +72,8 @@ class CallQueues {
   size_t entries() const { return calls_of_.size() + checks_.size(); }
 
  private:
+  friend class HostAudit;  // for sim/contracts
+
   struct Request {
     CallTicket ticket;
     ActorRequest call;

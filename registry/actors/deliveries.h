@@ -96,6 +96,8 @@ class Deliveries {
   size_t entries() const { return deliveries_.size() + delivered_last_.size(); }
 
  private:
+  friend class HostAudit;  // for sim/contracts
+
   // How a host gets deliveries.
   struct Intake {
     DeliveryThreads threads;

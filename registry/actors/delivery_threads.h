@@ -50,6 +50,8 @@ class DeliveryThreads {
   size_t Room(size_t open, raft::Time recent) const;
 
  private:
+  friend class HostAudit;  // for sim/contracts
+
   bool IsFull() const;
 
   size_t threads_;

@@ -104,6 +104,8 @@ class ThreadShares {
   void NoteRun(uint64_t tag, raft::Duration took, size_t keys, PaidAt* paid_at);
 
  private:
+  friend class HostAudit;  // for sim/contracts
+
   // The sums over a caller's claims.
   struct Caller {
     uint64_t weight = 0;

@@ -58,10 +58,11 @@ void ClientLink::OnClosed(ConnectionId id) { connections_.OnClosed(id); }
 // The client appends its effects to notices_, so that results are not moved.
 void ClientLink::Step(ClientEvent&& event) {
   size_t kept = notices_.size();
-  if (observer_) {
+  if (observer_ || witness_ != nullptr) {
     ClientEffects effects;
     client_.Step(event, &effects);
-    observer_(event, effects);
+    if (witness_ != nullptr) witness_->OnClientStep(client_, event, effects);
+    if (observer_) observer_(event, effects);
     kept = notices_.size();  // the observer may have started a call
     for (ClientEffect& effect : effects) notices_.push_back(std::move(effect));
   } else {

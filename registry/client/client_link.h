@@ -13,6 +13,7 @@
 
 #include "raft/base/types.h"
 #include "registry/client/client.h"
+#include "registry/client/client_witness.h"
 #include "registry/client/member_connections.h"
 #include "registry/protocol/transport.h"
 
@@ -76,6 +77,7 @@ class ClientLink : public TransportHandler {
   using Observer =
       std::function<void(const ClientEvent&, const ClientEffects&)>;
   void SetObserver(Observer observer);
+  void SetWitness(ClientWitness* witness) { witness_ = witness; }
 
  private:
   void Step(ClientEvent&& event);
@@ -91,6 +93,7 @@ class ClientLink : public TransportHandler {
   SessionChanged opened_;
   SessionChanged lost_;
   Observer observer_;
+  ClientWitness* witness_ = nullptr;
 };
 
 }  // namespace raregistry::registry

@@ -62,6 +62,9 @@ bool OwnConnections::SkipsSocket(const End& end) const {
 }
 
 size_t OwnConnections::Send(ConnectionId id, std::string bytes) {
+  if (on_send_) {
+    on_send_(id, bytes);
+  }
   const auto found = ends_.find(id);
   if (found == ends_.end()) {
     return sockets_->Send(id, std::move(bytes));
@@ -117,10 +120,10 @@ void OwnConnections::Deliver(const Received& received) {
       continue;
     }
     std::string bytes;
-    if (end.taken == 0 && end.queue.size() <= kBytesPerTurn) {
+    if (end.taken == 0 && end.queue.size() <= bytes_per_turn_) {
       bytes.swap(end.queue);
     } else {
-      bytes = end.queue.substr(end.taken, kBytesPerTurn);
+      bytes = end.queue.substr(end.taken, bytes_per_turn_);
       end.taken += bytes.size();
       if (2 * end.taken >= end.queue.size()) {
         end.queue.substr(std::exchange(end.taken, 0)).swap(end.queue);

@@ -8,6 +8,7 @@
 #ifndef RAREGISTRY_REGISTRY_PROGRAM_OWN_CONNECTIONS_H_
 #define RAREGISTRY_REGISTRY_PROGRAM_OWN_CONNECTIONS_H_
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -26,7 +27,15 @@ class OwnConnections : public Transport {
   static constexpr size_t kBytesPerTurn = 256 << 10;
   using Received = std::function<void(ConnectionId, std::string_view)>;
 
-  explicit OwnConnections(Transport* sockets) : sockets_(sockets) {}
+  // Simulations lower `bytes_per_turn`.
+  explicit OwnConnections(Transport* sockets,
+                          size_t bytes_per_turn = kBytesPerTurn)
+      : sockets_(sockets),
+        bytes_per_turn_(std::clamp<size_t>(bytes_per_turn, 64, kBytesPerTurn)) {
+  }
+
+  // For checkers: `sent` gets the arguments of each Send.
+  void ObserveSends(Received sent) { on_send_ = std::move(sent); }
 
   // Only later connections to this address skip the socket.
   void set_address(std::string address) { address_ = std::move(address); }
@@ -66,6 +75,8 @@ class OwnConnections : public Transport {
   bool SkipsSocket(const End& end) const;
 
   Transport* const sockets_;
+  const size_t bytes_per_turn_;
+  Received on_send_;
   std::string address_;
   std::map<ConnectionId, End> ends_;
 };

@@ -86,6 +86,11 @@ raft::Time Program::ClientDue() const {
   return *client_due_;
 }
 
+void Program::StepWitnessedClient(const ClientEvent& event) {
+  client_.Step(event, &client_effects_);
+  witness_->OnClientStep(client_, event, client_effects_);
+}
+
 void Program::TickClient(ProgramEffects* effects) {
   client_now_ = now_;
   ToClient(raft::Tick{now_}, effects);

@@ -23,7 +23,7 @@ auto PassTo(ProgramLink* link) {
 ProgramLink::ProgramLink(const ProgramOptions& options, Transport* transport,
                          raft::Time now, Told told)
     : told_(std::move(told)),
-      calls_transport_(transport),
+      calls_transport_(transport, options.calls.congested_bytes),
       now_(now),
       program_(options, now),
       members_(program_.client().options(), transport, PassTo(this)),
@@ -39,6 +39,13 @@ ProgramLink::~ProgramLink() = default;
 
 void ProgramLink::SetObserver(Observer observer) {
   observer_ = std::move(observer);
+}
+
+void ProgramLink::SetWitness(ProgramWitness* witness) {
+  witness_ = witness;
+  program_.SetWitness(witness);
+  calls_transport_.ObserveSends(
+      std::bind_front(&ProgramWitness::OnSent, witness));
 }
 
 void ProgramLink::SetActorAdmission(ActorAdmission admission) {
@@ -108,9 +115,10 @@ void ProgramLink::Step(ProgramEvent&& event) {
     for (const auto& hosts : actor_hosts_) hosts->StopPacing();
   }
   effects_.clear();
-  if (observer_) {
+  if (observer_ || witness_ != nullptr) {
     program_.Step(ProgramEvent(event), &effects_);
-    observer_(event, effects_);
+    if (witness_ != nullptr) witness_->OnProgramStep(event, effects_);
+    if (observer_) observer_(event, effects_);
   } else {
     program_.Step(std::move(event), &effects_);
   }
@@ -180,6 +188,7 @@ void ProgramLink::OnOpened(ConnectionId connection) {
 }
 
 void ProgramLink::OnBytes(ConnectionId connection, std::string_view bytes) {
+  if (witness_ != nullptr) witness_->OnReceived(connection, bytes, true);
   calls_transport_.OnBytes(connection, bytes);
   PassBytes(connection, bytes);
 }
@@ -215,11 +224,14 @@ void ProgramLink::OnRefused(ConnectionId connection) {
 // turn without end.
 void ProgramLink::OnTurnEnd() {
   Flush();
-  if (!calls_transport_.HasQueued()) return;
-  calls_transport_.Deliver([this](ConnectionId id, std::string_view bytes) {
-    PassBytes(id, bytes);
-  });
-  Flush();
+  if (calls_transport_.HasQueued()) {
+    calls_transport_.Deliver([this](ConnectionId id, std::string_view bytes) {
+      if (witness_ != nullptr) witness_->OnReceived(id, bytes, false);
+      PassBytes(id, bytes);
+    });
+    Flush();
+  }
+  if (witness_ != nullptr) witness_->OnTurnEnd();
 }
 
 void ProgramLink::Flush() {

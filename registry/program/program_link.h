@@ -24,6 +24,18 @@
 
 namespace raregistry::registry {
 
+// The simulator checks every program through this interface.
+class ProgramWitness : public ClientWitness {
+ public:
+  virtual void OnProgramStep(const ProgramEvent& event,
+                             const ProgramEffects& effects) = 0;
+  // The bytes of calls, before OwnConnections gets them, and after it.
+  virtual void OnSent(ConnectionId connection, std::string_view bytes) = 0;
+  virtual void OnReceived(ConnectionId connection, std::string_view bytes,
+                          bool from_socket) = 0;
+  virtual void OnTurnEnd() = 0;
+};
+
 // In each event-loop iteration, call OnTime, then pass in the network input and
 // the host's events, then call OnTurnEnd. Use a single thread.
 class ProgramLink : public TransportHandler {
@@ -70,6 +82,7 @@ class ProgramLink : public TransportHandler {
   using Observer =
       std::function<void(const ProgramEvent&, const ProgramEffects&)>;
   void SetObserver(Observer observer);
+  void SetWitness(ProgramWitness* witness);
   // Returns why actor requests on an accepted connection are refused, or an
   // empty string to admit them. Its result for one connection must not change.
   using ActorAdmission = std::function<std::string(ConnectionId)>;
@@ -104,6 +117,7 @@ class ProgramLink : public TransportHandler {
   ProgramEffects effects_;  // reused between steps to avoid allocations
   std::deque<ProgramEvent> waiting_;  // while stepping
   Observer observer_;
+  ProgramWitness* witness_ = nullptr;
 };
 
 }  // namespace raregistry::registry

@@ -11,15 +11,6 @@
 namespace raregistry::sim {
 namespace {
 
-bool IsOpen(const registry::ClientRequest& request) {
-  const auto* command = std::get_if<registry::CommandRequest>(&request.body);
-  if (command == nullptr) return false;
-  const std::optional<registry::Command> decoded =
-      registry::DecodeCommand(command->command.view());
-  return decoded.has_value() &&
-         std::holds_alternative<registry::OpenSession>(decoded->operation);
-}
-
 }  // namespace
 
 registry::SessionId SessionOf(const registry::ClientRequest& request) {
@@ -115,52 +106,6 @@ void LeasePromise::Check(registry::SessionId session, const Lease& lease,
 }
 
 // ------------------------------------------------------------- the client's
-
-std::string LeaseBelief::OnStep(const registry::ClientEvent& event,
-                                const registry::ClientEffects& effects,
-                                raft::Time valid_until) {
-  if (const auto* tick = std::get_if<raft::Tick>(&event)) {
-    now_ = std::max(now_, tick->now);
-  } else if (const auto* received =
-                 std::get_if<registry::ResponseReceived>(&event)) {
-    const auto sent = sent_.find(received->response.id);
-    const auto* alive =
-        std::get_if<registry::KeepAliveReply>(&received->response.body);
-    if (sent != sent_.end() && alive != nullptr &&
-        alive->error == registry::Error::kOk) {
-      alive_at_ = std::max(alive_at_.value_or(sent->second), sent->second);
-    }
-    // What was refused opened nothing, and the next try has another name.
-    const auto* failure =
-        std::get_if<registry::Failure>(&received->response.body);
-    const bool denied = registry::ErrorOf(received->response.body) ==
-                            registry::Error::kPermissionDenied ||
-                        (failure != nullptr &&
-                         failure->detail.starts_with("too many sessions"));
-    if (opens_.erase(received->response.id) > 0 && denied) first_open_.reset();
-  }
-  for (const registry::ClientEffect& effect : effects) {
-    if (const auto* send = std::get_if<registry::SendRequest>(&effect)) {
-      if (std::holds_alternative<registry::KeepAliveRequest>(
-              send->request.body)) {
-        sent_[send->request.id] = now_;
-      } else if (IsOpen(send->request)) {
-        opens_.insert(send->request.id);
-        if (!first_open_.has_value()) first_open_ = now_;
-      }
-    } else if (std::holds_alternative<registry::SessionOpened>(effect)) {
-      alive_at_ = std::exchange(first_open_, std::nullopt);
-    }
-  }
-  if (!ReliesOnLease(valid_until)) return "";
-  if (!alive_at_.has_value()) return "believes in a session that never was";
-  const raft::Time until =
-      *alive_at_ + raft::Duration(ttl_.value() - ttl_.value() / 20);
-  if (valid_until <= until) return "";
-  return "believes in its session for " +
-         std::to_string((valid_until - until).value()) +
-         " us longer than a TTL after its last sign of life that was answered";
-}
 
 // ------------------------------------------------------------- not for ever
 
@@ -324,7 +269,5 @@ void LeaseEnd::OnBoot(uint32_t node) { views_[node] = View{}; }
 LeasePromise::LeasePromise(uint32_t nodes) : asked_(nodes) {}
 
 void LeasePromise::OnBoot(uint32_t node) { asked_[node].clear(); }
-
-LeaseBelief::LeaseBelief(raft::Duration ttl) : ttl_(ttl) {}
 
 }  // namespace raregistry::sim

@@ -150,34 +150,6 @@ class LeasePromise {
   std::map<registry::SessionId, Lease> leases_;
 };
 
-// What a client may believe (registry/client/client.h): until a TTL, less a
-// twentieth for clock rates, after it *sent* the last sign of life that was
-// answered; an answer that took long proves nothing about the time since it
-// left. One life of a client, by its own clock.
-class LeaseBelief {
- public:
-  explicit LeaseBelief(raft::Duration ttl = raft::Duration(0));
-
-  // After every step: what it believes then. Empty, or why it may not.
-  std::string OnStep(const registry::ClientEvent& event,
-                     const registry::ClientEffects& effects,
-                     raft::Time valid_until);
-  // OnStep has something to check only if this holds.
-  bool ReliesOnLease(raft::Time valid_until) const {
-    return ttl_ != raft::Duration(0) && valid_until != raft::Time();
-  }
-
- private:
-  raft::Duration ttl_;
-  raft::Time now_;
-  // By number of the request. To open a session may take several attempts, any
-  // of which may be the one that did: all count from the first.
-  std::map<uint64_t, raft::Time> sent_;
-  std::set<uint64_t> opens_;  // requests for a session, unanswered
-  std::optional<raft::Time> first_open_;
-  std::optional<raft::Time> alive_at_;  // sent then, and answered
-};
-
 }  // namespace raregistry::sim
 
 #endif  // RAREGISTRY_SIM_CHECKERS_LEASE_CHECKERS_H_

@@ -118,6 +118,8 @@ void ClientFaults::Separate(Process process, int64_t length_us, Draws* draws) {
   if (draws->Chance(400'000)) {
     stalls_.push_back(network->StallConnections(process, other));
     const int64_t stall_us = draws->Between(500'000, 5'000'000);
+    stalled_until_ =
+        std::max(stalled_until_, context_->scheduler->now() + stall_us);
     Report(process, "has stalled connections to " + peer, stall_us);
     context_->scheduler->After(stall_us, {SimEvent::Kind::kFaultStep, process,
                                           kFirstStall + stalls_.size() - 1});

@@ -38,6 +38,8 @@ class ClientFaults {
   // Repairs the links, and begins no further fault.
   void Rest();
 
+  // When the last stall ends, which Rest does not change.
+  Instant stalled_until() const { return stalled_until_; }
   const ClientFaultCounts& counts() const { return counts_; }
 
   // The observer is told of each fault as it begins. An instant has length 0.
@@ -71,6 +73,7 @@ class ClientFaults {
   std::vector<Target> targets_;
   std::set<std::pair<Process, Process>> apart_;
   std::vector<std::vector<uint32_t>> stalls_;  // The connections of each.
+  Instant stalled_until_;
   ClientFaultCounts counts_;
   Observer observer_;
   bool rests_ = false;

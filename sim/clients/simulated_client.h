@@ -100,6 +100,8 @@ class SimulatedClient {
   virtual void OnEvent(const SimEvent& event) = 0;
   // Faults are over. The client starts nothing new and keeps what it holds.
   virtual void Rest() = 0;
+  // May precede Rest. The client causes no more trouble, but it may still act.
+  virtual void Calm() { Rest(); }
 
   // Called after each turn of any client.
   virtual void AddBeliefs(std::vector<Belief>* /*beliefs*/) const {}

@@ -36,9 +36,7 @@ std::string NamesOfGroup(uint32_t group) {
 }  // namespace
 
 void Availability::Check(Violations* violations) {
-  const std::optional<Instant> unchanged = faults_->unchanged_since();
-  if (!unchanged.has_value() ||
-      std::max(config_.degraded_sync_us, config_.disk.job_us) > kMillisecond) {
+  if (std::max(config_.degraded_sync_us, config_.disk.job_us) > kMillisecond) {
     return;
   }
   const Injection& at = faults_->injection();
@@ -60,7 +58,8 @@ void Availability::Check(Violations* violations) {
     const int64_t most_us =
         kElectionsOfOutage * config_.election_us +
         TimeToChangeNodesUs(config_.nodes - std::popcount(best));
-    const Instant since = std::max(*unchanged, cut_off_at_[client]);
+    const Instant since =
+        std::max(faults_->unchanged_since(), cut_off_at_[client]);
     if (now - since <= most_us) {
       continue;
     }

@@ -65,8 +65,9 @@ Strike FaultInjector::Aim(size_t fault) const {
 
 void FaultInjector::Begin(Strike strike, const Fault& fault) {
   ++happened_;
-  changed_at_ = at_.scheduler->now();
-  all_or_nothing_ &= HasTrait<kAllOrNothing>(fault);
+  const int64_t partial_us =
+      HasTrait<kAllOrNothing>(fault) ? 0 : PlannedLengthUs(fault);
+  changed_at_ = std::max(changed_at_, at_.scheduler->now() + partial_us);
   at_.strikes.push_back(std::move(strike));
   at_.Report({WhyWithoutEffect(fault, *at_.cluster, *at_.clients)});
   const auto inject = [&]<typename T>(const T& one) {
@@ -80,6 +81,11 @@ void FaultInjector::Begin(Strike strike, const Fault& fault) {
     }
   };
   std::visit(inject, fault);
+}
+
+bool FaultInjector::IsIdle() const {
+  return happened_ == 0 ||
+         (healed_ && std::ranges::all_of(active_, &Active::over));
 }
 
 void FaultInjector::EndAll() {
@@ -185,7 +191,7 @@ void FaultInjector::End(Active* active) {
     at_.strikes[active->strike].withheld = true;
   }
   active->over = true;
-  changed_at_ = at_.scheduler->now();
+  changed_at_ = std::max(changed_at_, at_.scheduler->now());
   upsets_ += healed_;
   active->lasting.end();
 }

@@ -48,11 +48,11 @@ class FaultInjector {
   // The faults that Heal began.
   const std::vector<Fault>& lingering() const { return lingering_; }
   const Injection& injection() const { return at_; }
-  // When a fault last began or ended. It is empty once a fault has begun that
-  // is not kAllOrNothing.
-  std::optional<Instant> unchanged_since() const {
-    return all_or_nothing_ ? std::optional(changed_at_) : std::nullopt;
-  }
+  // When a fault last began or ended. While a fault lasts that is not
+  // kAllOrNothing, this is its end.
+  Instant unchanged_since() const { return changed_at_; }
+  // Whether no fault lasts, or waits for its trigger.
+  bool IsIdle() const;
 
  private:
   // Something that lasts, and is to be taken back.
@@ -86,7 +86,6 @@ class FaultInjector {
   bool restless_ = false;
   uint64_t upsets_ = 0;
   Instant changed_at_;
-  bool all_or_nothing_ = true;
 };
 
 }  // namespace raregistry::sim

@@ -120,7 +120,6 @@ void Workload::Begin(uint32_t client) {
   options.read_any = draws.Chance(400'000);
   DrawLimits(options_, &draws, &options);
   options_.distance.Adapt(&options);
-  born.belief = LeaseBelief(options.session_ttl);
   options.seed = draws.Next();
   if (options_.accounts) {
     std::string secret =
@@ -284,13 +283,6 @@ void Workload::Observe(uint32_t client, const registry::ClientEvent& event,
       if (found != at(client).pending.end()) found->second.done = true;
     }
   }
-  LeaseBelief& belief = at(client).belief;
-  const raft::Time until = at(client).self->client().session_valid_until();
-  if (belief.ReliesOnLease(until)) violations_->Judged("lease_belief");
-  const std::string wrong = belief.OnStep(event, effects, until);
-  if (wrong.empty()) return;
-  violations_->Add(Violation::Kind::kSafety, "lease_belief",
-                   "client " + std::to_string(client) + " " + wrong);
 }
 
 // Which call is it that a command belongs to? Its name, (session, sequence),
@@ -312,7 +304,6 @@ void Workload::OnSent(uint32_t client, const registry::SendRequest& send) {
     ++effects_.requests_repeated;
     return;
   }
-  violations_->Judged("client");
   for (auto& [call, pending] : sender.pending) {
     const auto* operation = std::get_if<Operation>(&pending.body);
     if (operation == nullptr || pending.done || pending.sent.has_value() ||
@@ -325,9 +316,6 @@ void Workload::OnSent(uint32_t client, const registry::SendRequest& send) {
     }
     return;
   }
-  violations_->Add(Violation::Kind::kSafety, "client",
-                   "a client sent a command that nobody asked for: " +
-                       raft::Describe(*command));
 }
 
 void Workload::OnDone(uint32_t client, registry::CallId call,
@@ -337,11 +325,7 @@ void Workload::OnDone(uint32_t client, registry::CallId call,
     return OnWatched(client, result);
   }
   const auto found = caller.pending.find(call);
-  if (found == caller.pending.end()) {
-    violations_->Add(Violation::Kind::kSafety, "client",
-                     "a call was answered twice");
-    return;
-  }
+  if (found == caller.pending.end()) return;  // ClientContract reports it.
   const Pending pending = std::move(found->second);
   caller.pending.erase(found);
   trail_->writes().OnResponse(scheduler_->now(), result);

@@ -51,7 +51,6 @@ struct Workload::Client {
   int64_t rate_ppm = 0;  // of its clock, when nothing is wrong with that
   std::map<registry::CallId, Pending> pending;
   std::set<std::pair<registry::SessionId, registry::Sequence>> sent;
-  LeaseBelief belief;
   // Newest `modified` that it saw of a key: for compare-and-set.
   std::map<std::string, registry::Revision> seen;
   registry::Revision newest;  // of all answers

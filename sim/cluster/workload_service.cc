@@ -78,8 +78,8 @@ void Workload::CheckService(uint32_t client) {
   }
   // CheckLease would report the expiry of this session.
   const raft::Time valid_until = served.self->client().session_valid_until();
-  if (IsOwedService(served, "names_kept") &&
-      served.belief.ReliesOnLease(valid_until)) {
+  if (IsOwedService(served, "names_kept") && valid_until != raft::Time() &&
+      valid_until != raft::Time::Never()) {
     violations_->Judged("names_kept");
   }
   if (now - served.served_at > gap_us) {

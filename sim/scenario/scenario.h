@@ -93,6 +93,9 @@ struct WorldConfig {
   std::optional<Victim> leader;  // the first one; by default, the seed decides
   bool client_faults = true;     // see clients/client_faults.h
   bool lease_only = false;       // All nodes have `name_release = lease`.
+  // From then on, programs still act, but have no faults of their own; 0:
+  // never.
+  int64_t calm_us = 0;
 
   bool operator==(const WorldConfig&) const = default;
   RAREGISTRY_FIELDS(nodes, first_voters, old_release, old_version, unfounded,
@@ -101,7 +104,8 @@ struct WorldConfig {
                     answer_us, lease_us, watch_us, still_from_us, caught_up_us,
                     degraded_sync_us, bounds, cut, watches, accounts,
                     lying_disks, beyond_minority, embedded, program_links,
-                    lead_after_snapshot, leader, client_faults, lease_only)
+                    lead_after_snapshot, leader, client_faults, lease_only,
+                    calm_us)
 };
 
 // A client is asked to make a call. If it is down then, the call is not made.

@@ -304,11 +304,26 @@ void DrawOldReleases(const SeedOptions& options, Scenario* scenario) {
   DrawMixedReleases(options, HasCrashes(options.profile), scenario);
 }
 
+// In a fifth of the runs, all faults end at the heal and the programs keep
+// acting, so that the rules of service can judge their calls.
+void DrawCalm(const SeedOptions& options, Scenario* scenario) {
+  WorldConfig& config = scenario->config;
+  if (!Draws(options.seed, ShapeKey::kCalm).Chance(200'000) ||
+      !scenario->plan.lingering.empty() || config.degraded_sync_us > 0 ||
+      FindDisaster(*scenario) != nullptr ||
+      (FindWorkload(*scenario, "names") == nullptr &&
+       FindWorkload(*scenario, "actors") == nullptr)) {
+    return;
+  }
+  config.calm_us = scenario->plan.heal_at_us;
+  config.length_us = std::max(config.length_us, config.calm_us + 8 * kSecond);
+}
+
 std::vector<WorldKind> MakeWorldKinds() {
   using enum Profile;
   using Additions = std::vector<WorldKind::Addition>;
-  const Additions usual = {DrawFeaturesOfWorkloads, DrawExtremes};
-  const Additions cleared = {ClearIfHealthy, usual[0], usual[1]};
+  const Additions usual = {DrawFeaturesOfWorkloads, DrawExtremes, DrawCalm};
+  const Additions cleared = {ClearIfHealthy, usual[0], usual[1], usual[2]};
   // These profiles depend on the clients of the cluster world.
   const std::vector scripted = {kQuiet, kLeases, kCorners, kAccounts,
                                 kDegraded};
@@ -354,11 +369,12 @@ std::vector<WorldKind> MakeWorldKinds() {
       {.name = kMixedWorld,
        .base = [](const SeedOptions& options) { return DrawMixed(options); },
        .then = {ClearIfHealthy, DrawFeaturesOfWorkloads, DrawOldReleases,
-                DrawExtremesWithLargestRequests},
+                DrawExtremesWithLargestRequests, DrawCalm},
        .without = {kQuiet, kLeases, kCorners, kAccounts},
        .required_rules =
            {{kAll,
-             "earlier_life_answers_nothing Backups Messages Service Names HTTP "
+             "earlier_life_answers_nothing Backups Messages Service Components "
+             "Names HTTP "
              "Actors Rejoining past_is_exact past_is_readable past_has_no_gap "
              "past_time_is_true archive_yields archive_is_bounded "
              "undo_saves_first undo_follows_plan Disaster"}},

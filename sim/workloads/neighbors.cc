@@ -9,7 +9,6 @@
 //                         get 70% of the thread time that they can use
 //   neighbors_are_set_up  no run passes because its load has never begun
 //   quota_binds            its writes and reads stay within requests_per_second
-//   deploy_keeps_calls     with `deploys`, no call of either program fails
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -102,13 +101,14 @@ class NeighborsWorkload : public ProgramWorkload {
       return {"neighbor_keeps_calls", "a request has outlived its deadline"};
     }
     for (const NeighborTraffic& one : modest_->traffic()) JudgeModest(one);
-    spec_.Has("deploys") ? JudgeDeploy() : JudgeGreedyCalls();
+    if (!spec_.Has("deploys")) JudgeGreedyCalls();
     // Only the leader takes writes, but any node takes reads.
     JudgeQuota(OfGreedy(kWrites), /*nodes=*/1);
     JudgeQuota(OfGreedy(kReads), host_->cluster->size());
     return {};
   }
   int64_t extra_patience_us() const override { return 10 * kSecond; }
+  bool HasNoFaults() const override { return true; }
 
  private:
   using enum LoadingNeighbor::Kind;
@@ -174,15 +174,6 @@ class NeighborsWorkload : public ProgramWorkload {
                         " of its ", modest.sent, " ", modest.name,
                         ", which is less than ", kModestKeepsPercent,
                         "%. The first one failed ", modest.first_failure));
-  }
-
-  void JudgeDeploy() {
-    host_->violations->Judged("deploy_keeps_calls");
-    for (const auto& calls : {modest_->traffic()[kCalls], OfGreedy(kCalls)}) {
-      if (calls.succeeded == calls.sent) continue;
-      return Report("deploy_keeps_calls",
-                    "a call failed during a deploy, " + calls.first_failure);
-    }
   }
 
   // A call may fail for its own account's permissions or quota, and with its

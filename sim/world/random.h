@@ -89,6 +89,10 @@ enum class ShapeKey : uint8_t {
   kBusyOrEmbedded = 84,
   kRestoreEverywhere = 85,
   kTimersAndLinks = 86,
+  kCalm = 87,
+  kAims = 88,
+  kRollingChange = 89,
+  kScriptMembers = 90,
 };
 
 // The draws of one purpose. Cheap to make: make one where it is needed, keyed

@@ -49,6 +49,7 @@
 
 #include "raft/base/fields.h"
 #include "registry/protocol/transport.h"
+#include "sim/world/process_witness.h"
 #include "sim/world/scheduler.h"
 #include "sim/world/shared_link.h"
 
@@ -126,6 +127,7 @@ class NetworkSink {
  public:
   virtual ~NetworkSink() = default;
   virtual void OnNetworkInput(Process process, NetworkInput input) = 0;
+  virtual ProcessWitness* witness() { return nullptr; }
 };
 
 class SimNetwork {
@@ -143,6 +145,7 @@ class SimNetwork {
   void Listen(Process process, registry::Listener listener,
               const std::string& address);
   registry::Transport* transport(Process process);
+  ProcessWitness* witness() { return sink_->witness(); }  // may be null
   // What the process says first to whom it dials.
   void SetSecret(Process process, std::string secret);
 

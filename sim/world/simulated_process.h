@@ -63,10 +63,17 @@ class SimulatedProcess {
   }
   template <typename Options, typename... More>
   void Connect(const Options& options, More&&... more) {
+    if (witness() != nullptr) witness()->OnDisconnect(id_);
     link_ = std::make_unique<Link>(options, network_->transport(id_), now(),
                                    std::forward<More>(more)...);
+    if (witness() != nullptr) {
+      witness()->OnConnect(id_, now(), options, link_.get());
+    }
   }
-  void Disconnect() { link_.reset(); }
+  void Disconnect() {
+    if (witness() != nullptr) witness()->OnDisconnect(id_);
+    link_.reset();
+  }
 
   void OnNetworkInput(NetworkInput input) {
     if (!up()) return;
@@ -96,7 +103,9 @@ class SimulatedProcess {
   }
 
   void Pause(int64_t length_us) {
-    if (up()) turns_.Pause(scheduler_->now() + length_us);
+    if (!up()) return;
+    turns_.Pause(scheduler_->now() + length_us);
+    if (witness() != nullptr) witness()->OnPause(turns_.paused_until());
   }
   // `power` says that the machine dies too. Otherwise, connections with unread
   // input are reset, as on Linux. Returns whether there was such a connection.
@@ -109,7 +118,7 @@ class SimulatedProcess {
       }
     }
     power ? network_->PowerOff(id_) : network_->KillProcess(id_);
-    link_.reset();
+    Disconnect();
     inbox_.clear();
     turns_.Die();
     return reset;
@@ -123,6 +132,8 @@ class SimulatedProcess {
   }
 
  private:
+  ProcessWitness* witness() const { return network_->witness(); }
+
   const Process id_;
   Scheduler* const scheduler_;
   SimNetwork* const network_;

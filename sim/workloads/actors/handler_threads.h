@@ -44,6 +44,7 @@ class HandlerThreads {
   void OnHostStopped(registry::ActorHostId host);
   void Recall(registry::ActivationId id, registry::ProgramLink* link);
   registry::HandlersSeen Inspect(registry::ActorHostId host) const;
+  size_t threads() const { return threads_; }
   bool has_new_method() const { return has_new_method_; }
   // A handler has crashed the program.
   bool crashed() const { return crashed_; }

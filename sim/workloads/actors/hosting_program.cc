@@ -51,7 +51,7 @@ void HostingProgram::Begin() {
     has_account_ = true;
   }
   context_->hosts.OnStarted(Name());
-  run_.unreachable = draws.Chance(50'000) && !rests_;
+  run_.unreachable = draws.Chance(50'000) && !calm_;
   counts_.unreachable += run_.unreachable;
   registry::ProgramOptions options = DrawOptions(&draws);
   options.actors.poll_timeout =
@@ -75,7 +75,7 @@ void HostingProgram::Begin() {
         ++nested_calls_;
         return Call(kDurableType, key, kAppend, deadline - self_.now());
       });
-  if (rests_) run_.threads->Rest();
+  if (calm_) run_.threads->Rest();
   self_.Wake();
 }
 
@@ -132,7 +132,7 @@ void HostingProgram::RunTurn() {
   }
   CheckDeadlines(now);
   self_.Sleep(run_.threads->NextDeadline());
-  if (run_.turns_until_fault > 0 && --run_.turns_until_fault == 0 && !rests_) {
+  if (run_.turns_until_fault > 0 && --run_.turns_until_fault == 0 && !calm_) {
     InjectFault();
   }
 }
@@ -317,18 +317,23 @@ void HostingProgram::Pause(int64_t length_us) {
   ReportFate(ProgramFate::kPaused, length_us);
 }
 
-void HostingProgram::Rest() {
-  rests_ = true;
+void HostingProgram::Calm() {
+  calm_ = true;
   self_.turns().clock().SetRate(world_->scheduler->now(), 0);
   if (run_.unreachable) Crash(/*power=*/false, /*down_us=*/1);
   if (!up()) {
     return self_.RestartAfter(1);
   }
-  run_.action_due = false;
   run_.threads->Rest();
-  for (Host& host : run_.hosts) host.wanted = true;
   self_.turns().Resume();
   self_.Wake();
+}
+
+void HostingProgram::Rest() {
+  rests_ = true;
+  run_.action_due = false;
+  for (Host& host : run_.hosts) host.wanted = true;
+  Calm();
 }
 
 // A restore can remove the program's account.

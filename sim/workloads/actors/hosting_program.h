@@ -57,6 +57,7 @@ class HostingProgram : public EmbeddingProgram {
   }
   void OnEvent(const SimEvent& event) override;
   void Rest() override;
+  void Calm() override;
   void Count(Counters* counters) const override;
   void Crash(bool power, int64_t down_us) override;
   void Pause(int64_t length_us) override;
@@ -159,6 +160,7 @@ class HostingProgram : public EmbeddingProgram {
   uint64_t actions_ = 0;
   uint64_t nested_calls_ = 0;
   bool has_account_ = false;
+  bool calm_ = false;
   bool rests_ = false;
   HostingProgramCounts counts_;
   LeaderCheckCounts leader_checks_;

@@ -112,7 +112,8 @@ void HostingProgram::UpdateHosts() {
         .durable = durable,
         .reads = {kGet},
         .move_volatile = draws.Chance(300'000),
-        .methods = {kGet, kAppend, kClear, kFlaky, kCorrupt}};
+        .methods = {kGet, kAppend, kClear, kFlaky, kCorrupt},
+        .threads = run_.threads->threads()};
     if (run_.threads->has_new_method()) event.methods.emplace_back(kNewMethod);
     if (draws.Chance(400'000)) {
       // It must outlast the time between the activation and the first call.

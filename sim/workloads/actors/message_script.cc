@@ -24,6 +24,16 @@ int ScriptMs(const WorkloadHost& world) {
                           1'000);
 }
 
+void AddLastNode(bool promote, Scenario* scenario) {
+  const uint32_t nodes = scenario->config.nodes;
+  scenario->config.first_voters = nodes - 1;
+  const raft::MemberChange add{.node = {static_cast<uint8_t>(nodes), 1},
+                               .to = raft::Standing::kLearner,
+                               .promote = promote};
+  scenario->operations = {{.at_us = kScriptStartUs / 4,
+                           .body = registry::ChangeMembersRequest{{add}}}};
+}
+
 }  // namespace
 
 class MessageScript::Program : public SimulatedClient {
@@ -302,6 +312,13 @@ void MessageScript::Play(int length_ms, const std::function<void(int)>& tick) {
   Workload::tick = &tick;
   scenario.workloads = {{"script"}};
   scenario.config.clients = 1;
+  if (members != Members::kInitial && scenario.config.nodes > 1 &&
+      scenario.config.first_voters == 0 && scenario.operations.empty()) {
+    // Scripts that stop nodes count on each node's vote.
+    const bool learns = members == Members::kExtraLearner && !embedded;
+    scenario.config.nodes += learns ? 1 : 0;
+    AddLastNode(/*promote=*/!learns, &scenario);
+  }
   scenario.config.length_us = kScriptStartUs + int64_t{1'000} * length_ms;
   scenario.plan.heal_at_us = scenario.config.length_us;
   for (TimedFault& timed : scenario.plan.faults) timed.at_us += kScriptStartUs;

@@ -75,6 +75,8 @@ class MessageScript {
   Scenario scenario;
   std::vector<Host> hosts;
   bool embedded = false;  // each of the first hosts runs the node of its number
+  enum class Members : uint8_t { kInitial, kLastJoins, kExtraLearner };
+  Members members = Members::kInitial;  // They are complete before `tick` runs.
   int restart_ms = 1'000;
   std::function<void(Handler*)> handle = [](Handler*) {};
 

@@ -9,6 +9,7 @@
 #include "raft/base/digest.h"
 #include "sim/scenario/features.h"
 #include "sim/workloads/actors/message_script.h"
+#include "sim/world/random.h"
 
 namespace raregistry::sim {
 
@@ -20,6 +21,8 @@ class ScriptTest : public testing::Test, protected MessageScript {
     name.AddText(testing::UnitTest::GetInstance()->current_test_info()->name());
     const uint64_t shape = name.value() + GTEST_FLAG_GET(random_seed);
     scenario.config.nodes = shape % 3 == 0 ? 5 : 3;
+    members =
+        static_cast<Members>(Draws(shape, ShapeKey::kScriptMembers).Below(3));
     DrawShape(shape, &scenario.config);
   }
 

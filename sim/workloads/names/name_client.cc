@@ -100,12 +100,9 @@ void NameClient::Begin() {
   const auto tell = [this](registry::ProgramEvent event) {
     self_->Do(std::move(event));
   };
-  serving_ = std::make_unique<SimulatedServers>(seed_, process_, self_.life(),
-                                                scheduler_, rules_, tell,
-                                                /*quick=*/options_.race);
-  serving_->CheckRepliesWith([this, bounds](registry::ConnectionId caller) {
-    return self_->receiver().UnsentTo(caller) > bounds.congested_bytes;
-  });
+  serving_ = std::make_unique<SimulatedServers>(
+      seed_, process_, self_.life(), scheduler_, rules_, tell,
+      /*quick=*/options_.race || calm_);
   watching_ = std::make_unique<SimulatedViews>(
       ledger_, tell,
       [this](std::string_view checker, const std::string& text) {
@@ -556,6 +553,13 @@ void NameClient::Pause(int64_t length_us) {
   if (!up()) return;
   self_.Pause(length_us);
   ReportFate(ProgramFate::kPaused, length_us);
+}
+
+void NameClient::Calm() {
+  calm_ = true;
+  if (!up()) return self_.RestartAfter(1);
+  serving_->BeQuick();
+  self_.turns().Resume();
 }
 
 void NameClient::Rest() {

@@ -106,6 +106,7 @@ class NameClient : public EmbeddingProgram {
   void Crash(bool power, int64_t down_us) override;
   void Pause(int64_t length_us) override;
   void Rest() override;
+  void Calm() override;
   void Restart() override {
     if (!up()) Begin();
   }
@@ -222,6 +223,7 @@ class NameClient : public EmbeddingProgram {
   std::optional<Instant> recovered_at_ = Instant();
   bool began_after_format_ = false;
   bool act_due_ = false;
+  bool calm_ = false;
   bool rests_ = false;
   bool last_calls_ = false;  // they are made
   std::vector<std::string> servers_now_;

@@ -1,5 +1,5 @@
-// RollingDeploy replaces hosts one at a time, in good order, with hosts that
-// have one more method.
+// RollingDeploy replaces hosts one at a time, after draining them, with hosts
+// that have one more method.
 #ifndef RAREGISTRY_SIM_WORKLOADS_NEIGHBORS_ROLLING_DEPLOY_H_
 #define RAREGISTRY_SIM_WORKLOADS_NEIGHBORS_ROLLING_DEPLOY_H_
 

@@ -93,7 +93,7 @@ class SharedHost : public Neighbor {
   }
 
   const bool* accepts() const { return &accepts_; }
-  // Drains, and then ends the program in good order.
+  // Drains, and then ends the program cleanly.
   void Exit() {
     exits_ = true;
     accepts_ = false;

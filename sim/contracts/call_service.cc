@@ -1,0 +1,144 @@
+#include "sim/contracts/call_service.h"
+
+#include <algorithm>
+#include <set>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+
+namespace raregistry::sim {
+
+void CallService::OnStart(Process caller, const registry::StartMessage& start,
+                          raft::Time now) {
+  if (!calm_->begun()) {
+    return;
+  }
+  Call call{start.registry, start.key, start.method, calm_->now(),
+            (start.deadline - now).value()};
+  call.excused = call.timeout_us < calm_->least_timeout_us() ||
+                 (call.method.has_value() && HostFor(call) == nullptr);
+  calls_[{caller, start.message}] = std::move(call);
+}
+
+bool CallService::IsJudged(const Call& call) const {
+  return !call.excused && calm_->Covers(call.began, Calm::kProgramsSettleUs);
+}
+
+void CallService::OnDone(Process caller, const registry::MessageDone& done) {
+  using registry::Error;
+  const auto found = calls_.find({caller, done.message});
+  if (found == calls_.end()) {
+    return;
+  }
+  const Call& call = found->second;
+  // A volatile actor keeps the changes of a handler that throws.
+  const bool threw = done.from_handler ||
+                     (done.error == Error::kOutcomeUnknown &&
+                      hosts_->ThrewAt(call.registry, call.key) >= call.began);
+  const bool failed =
+      !threw && (done.error == Error::kUnavailable ||
+                 done.error == Error::kOutcomeUnknown ||
+                 (done.error == Error::kNotFound && call.method));
+  if (failed && call.method.has_value() && IsJudged(call)) {
+    ExamineType(call.registry);
+  }
+  if (IsJudged(call)) {
+    violations_->Judged("untouched_calls_succeed");
+    if (failed) {
+      Fail("untouched_calls_succeed", caller, call,
+           "fails without a fault: " + done.text);
+    }
+  }
+  calls_.erase(found);
+}
+
+void CallService::OnExit(Process caller) {
+  std::erase_if(
+      calls_, [caller](const auto& one) { return one.first.first == caller; });
+}
+
+const HostTable::Host* CallService::HostFor(const Call& call) const {
+  for (const auto& [id, host] : hosts_->hosts()) {
+    if (host.Serves(call.registry, *call.method)) {
+      return &host;
+    }
+  }
+  return nullptr;
+}
+
+void CallService::Examine() {
+  std::set<std::string> types;
+  for (const auto& [id, call] : calls_) {
+    if (call.method.has_value()) {
+      types.insert(call.registry);
+    }
+  }
+  for (const std::string& type : types) {
+    ExamineType(type);
+  }
+}
+
+// All actors of a type may be on the host with the fewest threads.
+void CallService::ExamineType(const std::string& type) {
+  const Instant now = calm_->now();
+  int64_t threads = INT64_MAX;
+  int64_t batches = 0;
+  for (const auto& [id, host] : hosts_->hosts()) {
+    if (host.settings.type == type) {
+      threads = std::min(threads, static_cast<int64_t>(host.settings.threads));
+      batches += std::ssize(host.batches);
+    }
+  }
+  std::vector<std::pair<Process, Call*>> open;
+  int64_t work_us = 0;
+  for (auto& [id, call] : calls_) {
+    if (call.method.has_value() && call.registry == type) {
+      open.emplace_back(id.first, &call);
+      work_us += hosts_->RunTimeUs(type, call.key, *call.method);
+    }
+  }
+  Peak& peak = peaks_[type];
+  if (work_us / threads >= peak.needed_us ||
+      now - peak.at > Calm::kProgramsSettleUs) {
+    peak = {work_us / threads, now};
+  }
+  std::ranges::stable_sort(open, {},
+                           [](const auto& one) { return one.second->began; });
+  std::map<std::string, int64_t> ahead_us;  // by key
+  for (const auto& [caller, call] : open) {
+    const int64_t own_us = ahead_us[call->key] +=
+        hosts_->RunTimeUs(type, call->key, *call->method);
+    const Instant broken_at = hosts_->BrokenAt(type, call->key);
+    call->excused |= std::max(own_us, peak.needed_us) >= call->timeout_us / 2 ||
+                     HostFor(*call) == nullptr ||
+                     (broken_at != Instant() &&
+                      call->began - broken_at < Calm::kProgramsSettleUs);
+    call->idle_since =
+        std::max(call->idle_since,
+                 batches >= threads ? now : hosts_->BusyAt(type, call->key));
+    if (!IsJudged(*call)) {
+      continue;
+    }
+    violations_->Judged("no_idle_waits");
+    if (now - call->idle_since > calm_->longest_wait_us()) {
+      Fail("no_idle_waits", caller, *call, "still waits beside an idle host");
+    }
+  }
+}
+
+void CallService::Fail(const char* rule, Process caller, const Call& call,
+                       const std::string& text) {
+  std::string all =
+      absl::StrCat("the call of client ", caller, " to ", call.registry, "/",
+                   call.key, " (", call.method.value_or("a server"),
+                   ", timeout ", call.timeout_us / kMillisecond, " ms), after ",
+                   (calm_->now() - call.began) / kMillisecond, " ms, ", text);
+  if (call.method.has_value()) {
+    absl::StrAppend(&all, "; client ", HostFor(call)->process,
+                    " could have served it, and the open calls needed at most ",
+                    peaks_[call.registry].needed_us / kMillisecond, " ms");
+  }
+  violations_->Add(Violation::Kind::kLiveness, rule, all);
+}
+
+}  // namespace raregistry::sim

@@ -1,0 +1,68 @@
+// Calm says whether a fault may have touched a piece of work. It traces no
+// causes: a fault anywhere excuses all work that it overlaps, and all work that
+// begins soon after it. So does a limit that the cluster has reached.
+#ifndef RAREGISTRY_SIM_CONTRACTS_CALM_H_
+#define RAREGISTRY_SIM_CONTRACTS_CALM_H_
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+#include "sim/checkers/log/violation.h"
+#include "sim/world/durations.h"
+#include "sim/world/scheduler.h"
+
+namespace raregistry::sim {
+
+class Calm {
+ public:
+  // After a fault, the nodes elect a leader and the clients reconnect. Programs
+  // also wait for the leases of their dead peers.
+  static constexpr int64_t kClientsSettleUs = 3 * kSecond;
+  static constexpr int64_t kProgramsSettleUs = 5 * kSecond;
+
+  // `slack_us` covers the round trips and syncs of one piece of work. `quota`
+  // is `requests_per_second`.
+  Calm(const Scheduler* scheduler, int64_t slack_us, uint64_t quota)
+      : scheduler_(scheduler), slack_us_(slack_us), quota_(quota) {}
+
+  // From now on, every fault is reported to Disturb.
+  void Begin() { begun_ = true; }
+  bool begun() const { return begun_; }
+  void Disturb() { Disturb(now()); }
+  void Disturb(Instant until) { last_ = std::max(last_, {until}); }
+  // The requests of all accounts count together, in two adjacent seconds.
+  void OnRequest() {
+    const int64_t second = now().value() / kSecond;
+    if (second != second_) {
+      earlier_requests_ = second == second_ + 1 ? requests_ : 0;
+      requests_ = 0;
+      second_ = second;
+    }
+    if (quota_ > 0 && ++requests_ + earlier_requests_ > quota_) {
+      Disturb();
+    }
+  }
+
+  bool Covers(Instant since, int64_t settle_us) const {
+    return begun_ && (!last_ || since - *last_ >= settle_us + slack_us_);
+  }
+  // A call with a shorter timeout may fail.
+  int64_t least_timeout_us() const { return kSecond / 2 + slack_us_; }
+  int64_t longest_wait_us() const { return kSecond + slack_us_; }
+  Instant now() const { return scheduler_->now(); }
+
+ private:
+  const Scheduler* const scheduler_;
+  const int64_t slack_us_;
+  const uint64_t quota_;
+  bool begun_ = false;
+  std::optional<Instant> last_;
+  int64_t second_ = 0;
+  uint64_t requests_ = 0;
+  uint64_t earlier_requests_ = 0;
+};
+
+}  // namespace raregistry::sim
+
+#endif  // RAREGISTRY_SIM_CONTRACTS_CALM_H_
