@@ -9,21 +9,37 @@ namespace {
 // A call to an actor that is moving may wait for two activations.
 constexpr int64_t kRoundTripsPerCall = 20;
 
-int64_t SlackUs(const WorldConfig& config) {
-  return kRoundTripsPerCall *
-         (config.distance.round_trip_us + 2 * config.links.delay_us +
-          config.disk.job_us + config.bounds.node.sync_spacing_us);
+// Calm's settling times allow for this election timeout.
+constexpr int64_t kUsualElectionUs = 400'000;
+
+Calm::Options CalmOptionsOf(const WorldConfig& config) {
+  const LinkProfile& links = config.links;
+  const DiskProfile& disk = config.disk;
+  const int64_t step_us =
+      config.distance.round_trip_us + 2 * (links.delay_us + links.jitter_us) +
+      disk.job_us + disk.jitter_us +
+      static_cast<int64_t>(config.bounds.node.sync_spacing_us);
+  const int64_t tail_us =
+      (links.tail > 0 ? links.tail_us : 0) + (disk.tail > 0 ? disk.tail_us : 0);
+  return {.slack_us = kRoundTripsPerCall * step_us + 4 * tail_us,
+          .elections_us =
+              8 * std::max<int64_t>(0, config.election_us - kUsualElectionUs),
+          .quota = config.bounds.node.requests_per_second};
+}
+
+// The injector does not know of these faults, which last for the whole run.
+bool HasBuiltInFault(const WorldConfig& config) {
+  const LinkProfile& links = config.links;
+  return config.cut.at != 0 || links.bytes_per_second > 0 || links.drop > 0 ||
+         links.corrupt > 0;
 }
 
 }  // namespace
 
-// An enumerated crash point is a fault that the injector does not know.
 ServiceWatch::ServiceWatch(const WorldConfig& config,
                            const Scheduler* scheduler, Violations* violations)
-    : rules_(Calm(scheduler, SlackUs(config),
-                  config.bounds.node.requests_per_second),
-             violations),
-      judges_(config.cut.at == 0) {}
+    : rules_(Calm(scheduler, CalmOptionsOf(config)), violations),
+      judges_(!HasBuiltInFault(config)) {}
 
 void ServiceWatch::Poll(const FaultInjector& faults,
                         const ClusterChecker& checker,
@@ -34,7 +50,7 @@ void ServiceWatch::Poll(const FaultInjector& faults,
   bool healthy = faults.IsIdle();
   uint64_t changes = checker.configurations();
   for (uint32_t node = 0; node < cluster.size(); ++node) {
-    healthy &= cluster.up(node) && cluster.IsMember(node);
+    healthy &= cluster.up(node) || !cluster.IsMember(node);
     changes += cluster.boots(node);
   }
   // Nothing is demanded until the first election.

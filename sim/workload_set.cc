@@ -96,7 +96,10 @@ std::optional<Instant> WorkloadSet::FaultyUntil() const {
   if (cluster_was_lost() && !disaster_->Unfinished().checker.empty()) {
     return host_.scheduler->now();
   }
-  if (std::ranges::all_of(workloads_, &ProgramWorkload::HasNoFaults)) return {};
+  if (std::ranges::all_of(workloads_, &ProgramWorkload::HasNoFaults) &&
+      (!host_.scenario.config.client_faults || host_.faults.empty())) {
+    return {};
+  }
   return std::max(calm_since_.value_or(host_.scheduler->now()),
                   host_.faults.stalled_until());
 }

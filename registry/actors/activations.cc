@@ -127,6 +127,7 @@ void Activations::Begin(Activation* actor, SessionId session, Revision token,
   actor->phase = Phase::kActive;
   actor->session = session;
   actor->token = token;
+  actor->began = env->now;
   actor->verify_at = env->now + kVerifyInterval;
   AnswerActivators(actor, CallOutcome::kReplied, "", env);
   SetIdleTime(actor, std::max(host.idle, kFirstRequestWait), *env);

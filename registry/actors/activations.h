@@ -58,6 +58,7 @@ struct Activation {
   raft::Time idle_at;
   raft::Time idle_check;  // its entry in Activations::idle_checks_
   raft::Time verify_at;
+  raft::Time began;  // when it got its name
   std::vector<CallTicket> activators;
 
   Pid process() const { return {session, id.value()}; }

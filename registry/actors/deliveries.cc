@@ -41,9 +41,9 @@ bool HandOverOffered(HostedType* type, const DueActor& due,
       !type->condition.PeerDelivers()) {
     return false;
   }
-  // A new activation first serves its call.
+  // A new activation first serves its call, which may never arrive.
   if (!context.batches.status(actor->id).has_object &&
-      context.env.now < actor->verify_at) {
+      context.env.now - actor->began < kPatience) {
     return false;
   }
   HandOver({actor, type}, /*busy=*/type->settings.delivery_threads > 0,

@@ -29,7 +29,7 @@ class ProgramWitness : public ClientWitness {
  public:
   virtual void OnProgramStep(const ProgramEvent& event,
                              const ProgramEffects& effects) = 0;
-  // The bytes of calls, before OwnConnections gets them, and after it.
+  // The program passes bytes to a connection for calls, or reads any bytes.
   virtual void OnSent(ConnectionId connection, std::string_view bytes) = 0;
   virtual void OnReceived(ConnectionId connection, std::string_view bytes,
                           bool from_socket) = 0;

@@ -9,9 +9,6 @@
 #include "sim/checkers/session_text.h"
 
 namespace raregistry::sim {
-namespace {
-
-}  // namespace
 
 registry::SessionId SessionOf(const registry::ClientRequest& request) {
   if (const auto* alive =

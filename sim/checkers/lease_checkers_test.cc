@@ -132,7 +132,6 @@ TEST_F(LeasePromiseTest, BackIsWhoWasHeardInThisTerm) {
   EXPECT_NE(ends.WhyNotBack(0, Term(3), {kSession}), "");
 }
 
-// A client with a TTL of 800, that opened its session at 100.
 class LeaseEndTest : public testing::Test {
  protected:
   LeaseEndTest() {

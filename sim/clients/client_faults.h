@@ -38,6 +38,7 @@ class ClientFaults {
   // Repairs the links, and begins no further fault.
   void Rest();
 
+  bool empty() const { return targets_.empty(); }
   // When the last stall ends, which Rest does not change.
   Instant stalled_until() const { return stalled_until_; }
   const ClientFaultCounts& counts() const { return counts_; }

@@ -69,7 +69,8 @@ class ProgramWorkload : public ApplyWitness {
   virtual void Count(Counters* /*counters*/) const {}
   // Extends the time for which Unsettled is polled.
   virtual int64_t extra_patience_us() const { return 0; }
-  // Whether its clients cause no faults at any time.
+  // Whether its clients cause no faults, apart from killing or pausing
+  // programs.
   virtual bool HasNoFaults() const { return false; }
   // Asked when the time for Unsettled is over: is the cluster right to make no
   // progress?

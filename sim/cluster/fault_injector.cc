@@ -68,6 +68,8 @@ void FaultInjector::Begin(Strike strike, const Fault& fault) {
   const int64_t partial_us =
       HasTrait<kAllOrNothing>(fault) ? 0 : PlannedLengthUs(fault);
   changed_at_ = std::max(changed_at_, at_.scheduler->now() + partial_us);
+  planned_until_ =
+      std::max(planned_until_, at_.scheduler->now() + PlannedLengthUs(fault));
   at_.strikes.push_back(std::move(strike));
   at_.Report({WhyWithoutEffect(fault, *at_.cluster, *at_.clients)});
   const auto inject = [&]<typename T>(const T& one) {
@@ -84,8 +86,8 @@ void FaultInjector::Begin(Strike strike, const Fault& fault) {
 }
 
 bool FaultInjector::IsIdle() const {
-  return happened_ == 0 ||
-         (healed_ && std::ranges::all_of(active_, &Active::over));
+  return at_.scheduler->now() >= planned_until_ &&
+         std::ranges::all_of(active_, &Active::over);
 }
 
 void FaultInjector::EndAll() {
@@ -93,6 +95,7 @@ void FaultInjector::EndAll() {
   for (Active& active : active_) End(&active);
   at_.cluster->Heal();
   at_.clients->Heal();
+  planned_until_ = at_.scheduler->now();
   healed_ = true;
   upsets_ = 1;
   sick_ = 0;

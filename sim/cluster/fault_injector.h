@@ -51,7 +51,7 @@ class FaultInjector {
   // When a fault last began or ended. While a fault lasts that is not
   // kAllOrNothing, this is its end.
   Instant unchanged_since() const { return changed_at_; }
-  // Whether no fault lasts, or waits for its trigger.
+  // Whether all faults that have begun are over.
   bool IsIdle() const;
 
  private:
@@ -86,6 +86,7 @@ class FaultInjector {
   bool restless_ = false;
   uint64_t upsets_ = 0;
   Instant changed_at_;
+  Instant planned_until_;  // the latest end of a fault that has begun
 };
 
 }  // namespace raregistry::sim

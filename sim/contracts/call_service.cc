@@ -5,16 +5,21 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/batch_execution.h"
 
 namespace raregistry::sim {
 
 void CallService::OnStart(Process caller, const registry::StartMessage& start,
-                          raft::Time now) {
+                          raft::Time now, uint32_t slots) {
   if (!calm_->begun()) {
     return;
   }
-  Call call{start.registry, start.key, start.method, calm_->now(),
-            (start.deadline - now).value()};
+  Call call{start.registry,
+            start.key,
+            start.method,
+            calm_->now(),
+            (start.deadline - now).value(),
+            slots};
   call.excused = call.timeout_us < calm_->least_timeout_us() ||
                  (call.method.has_value() && HostFor(call) == nullptr);
   calls_[{caller, start.message}] = std::move(call);
@@ -24,21 +29,39 @@ bool CallService::IsJudged(const Call& call) const {
   return !call.excused && calm_->Covers(call.began, Calm::kProgramsSettleUs);
 }
 
+bool CallService::HasFailed(const Call& call,
+                            const registry::MessageDone& done) const {
+  switch (done.error) {
+    case registry::Error::kUnavailable:
+      return true;
+    case registry::Error::kNotFound:
+      return call.method.has_value();
+    case registry::Error::kOutcomeUnknown:
+      // Its handler may still run, and a volatile actor keeps the changes of a
+      // handler that throws.
+      return hosts_->BusyAt(call.registry, call.key) < calm_->now() &&
+             hosts_->ThrewAt(call.registry, call.key) < call.began;
+    case registry::Error::kInvalid:
+      // Only a durable actor moves to a host that has the method.
+      return done.text.starts_with(registry::kNoSuchMethod) &&
+             std::ranges::all_of(hosts_->hosts(), [&call](const auto& one) {
+               const HostTable::Host& host = one.second;
+               return host.settings.type != call.registry ||
+                      (host.settings.durable &&
+                       host.library == raft::kNewestVersion);
+             });
+    default:
+      return false;
+  }
+}
+
 void CallService::OnDone(Process caller, const registry::MessageDone& done) {
-  using registry::Error;
   const auto found = calls_.find({caller, done.message});
   if (found == calls_.end()) {
     return;
   }
   const Call& call = found->second;
-  // A volatile actor keeps the changes of a handler that throws.
-  const bool threw = done.from_handler ||
-                     (done.error == Error::kOutcomeUnknown &&
-                      hosts_->ThrewAt(call.registry, call.key) >= call.began);
-  const bool failed =
-      !threw && (done.error == Error::kUnavailable ||
-                 done.error == Error::kOutcomeUnknown ||
-                 (done.error == Error::kNotFound && call.method));
+  const bool failed = HasFailed(call, done);
   if (failed && call.method.has_value() && IsJudged(call)) {
     ExamineType(call.registry);
   }
@@ -83,17 +106,24 @@ void CallService::ExamineType(const std::string& type) {
   const Instant now = calm_->now();
   int64_t threads = INT64_MAX;
   int64_t batches = 0;
+  int64_t work_us = 0;
+  std::map<std::string, int64_t> ahead_us;  // by key
   for (const auto& [id, host] : hosts_->hosts()) {
     if (host.settings.type == type) {
       threads = std::min(threads, static_cast<int64_t>(host.settings.threads));
       batches += std::ssize(host.batches);
+      for (const auto& [activation, batch] : host.batches) {
+        work_us += batch.running_us;
+        ahead_us[batch.key] += batch.running_us;
+      }
     }
   }
   std::vector<std::pair<Process, Call*>> open;
-  int64_t work_us = 0;
+  std::map<Process, uint32_t> of_caller;
   for (auto& [id, call] : calls_) {
     if (call.method.has_value() && call.registry == type) {
       open.emplace_back(id.first, &call);
+      ++of_caller[id.first];
       work_us += hosts_->RunTimeUs(type, call.key, *call.method);
     }
   }
@@ -104,13 +134,13 @@ void CallService::ExamineType(const std::string& type) {
   }
   std::ranges::stable_sort(open, {},
                            [](const auto& one) { return one.second->began; });
-  std::map<std::string, int64_t> ahead_us;  // by key
   for (const auto& [caller, call] : open) {
     const int64_t own_us = ahead_us[call->key] +=
         hosts_->RunTimeUs(type, call->key, *call->method);
     const Instant broken_at = hosts_->BrokenAt(type, call->key);
     call->excused |= std::max(own_us, peak.needed_us) >= call->timeout_us / 2 ||
                      HostFor(*call) == nullptr ||
+                     of_caller[caller] > call->slots ||
                      (broken_at != Instant() &&
                       call->began - broken_at < Calm::kProgramsSettleUs);
     call->idle_since =
@@ -119,9 +149,10 @@ void CallService::ExamineType(const std::string& type) {
     if (!IsJudged(*call)) {
       continue;
     }
-    violations_->Judged("no_idle_waits");
+    violations_->Judged("calls_do_not_wait");
     if (now - call->idle_since > calm_->longest_wait_us()) {
-      Fail("no_idle_waits", caller, *call, "still waits beside an idle host");
+      Fail("calls_do_not_wait", caller, *call,
+           "still waits beside an idle host");
     }
   }
 }

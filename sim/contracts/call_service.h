@@ -1,11 +1,11 @@
 // CallService judges the calls between programs that no fault touches.
 //   untouched_calls_succeed  Such a call reaches its handler, and gets the
 //                            reply. Drains and orderly exits are no faults.
-//   no_idle_waits            It does not wait for 1 s while its actor has no
+//   calls_do_not_wait        It does not wait for 1 s while its actor has no
 //                            batch and the hosts have a free thread.
 // A call to an actor is excused if no host with room has its method, if the
-// actor cannot start, if a queue is full, or if the open calls would keep one
-// host's threads or its own actor busy for half of its timeout.
+// actor cannot start, if its caller has no free slot, or if the open calls
+// would keep one host's threads or its own actor busy for half of its timeout.
 #ifndef RAREGISTRY_SIM_CONTRACTS_CALL_SERVICE_H_
 #define RAREGISTRY_SIM_CONTRACTS_CALL_SERVICE_H_
 
@@ -26,7 +26,7 @@ class CallService {
       : calm_(calm), hosts_(hosts), violations_(violations) {}
 
   void OnStart(Process caller, const registry::StartMessage& start,
-               raft::Time now);
+               raft::Time now, uint32_t slots);
   void OnDone(Process caller, const registry::MessageDone& done);
   // A program that exits gives up its own calls.
   void OnExit(Process caller);
@@ -40,6 +40,7 @@ class CallService {
     std::optional<std::string> method;  // of an actor
     Instant began;
     int64_t timeout_us = 0;
+    uint32_t slots = 0;  // of its caller, for each type
     bool excused = false;
     Instant idle_since = began;
   };
@@ -49,6 +50,7 @@ class CallService {
     Instant at;
   };
 
+  bool HasFailed(const Call& call, const registry::MessageDone& done) const;
   bool IsJudged(const Call& call) const;
   // Returns a host that could serve the call, or nullptr.
   const HostTable::Host* HostFor(const Call& call) const;

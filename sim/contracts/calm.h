@@ -21,10 +21,14 @@ class Calm {
   static constexpr int64_t kClientsSettleUs = 3 * kSecond;
   static constexpr int64_t kProgramsSettleUs = 5 * kSecond;
 
-  // `slack_us` covers the round trips and syncs of one piece of work. `quota`
-  // is `requests_per_second`.
-  Calm(const Scheduler* scheduler, int64_t slack_us, uint64_t quota)
-      : scheduler_(scheduler), slack_us_(slack_us), quota_(quota) {}
+  struct Options {
+    int64_t slack_us = 0;      // for the round trips and syncs of one call
+    int64_t elections_us = 0;  // by which a long timeout delays the recovery
+    uint64_t quota = 0;        // `requests_per_second`
+  };
+
+  Calm(const Scheduler* scheduler, const Options& options)
+      : scheduler_(scheduler), options_(options) {}
 
   // From now on, every fault is reported to Disturb.
   void Begin() { begun_ = true; }
@@ -39,23 +43,25 @@ class Calm {
       requests_ = 0;
       second_ = second;
     }
-    if (quota_ > 0 && ++requests_ + earlier_requests_ > quota_) {
+    if (options_.quota > 0 &&
+        ++requests_ + earlier_requests_ > options_.quota) {
       Disturb();
     }
   }
 
   bool Covers(Instant since, int64_t settle_us) const {
-    return begun_ && (!last_ || since - *last_ >= settle_us + slack_us_);
+    return begun_ &&
+           (!last_ || since - *last_ >= settle_us + options_.slack_us +
+                                            options_.elections_us);
   }
   // A call with a shorter timeout may fail.
-  int64_t least_timeout_us() const { return kSecond / 2 + slack_us_; }
-  int64_t longest_wait_us() const { return kSecond + slack_us_; }
+  int64_t least_timeout_us() const { return kSecond / 2 + options_.slack_us; }
+  int64_t longest_wait_us() const { return kSecond + options_.slack_us; }
   Instant now() const { return scheduler_->now(); }
 
  private:
   const Scheduler* const scheduler_;
-  const int64_t slack_us_;
-  const uint64_t quota_;
+  const Options options_;
   bool begun_ = false;
   std::optional<Instant> last_;
   int64_t second_ = 0;

@@ -4,12 +4,15 @@
 #include <variant>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/actor_environment.h"
 #include "registry/wire/command_codec.h"
 
 namespace raregistry::sim {
 namespace {
 
 using registry::Error;
+
+constexpr size_t kSessionsOfProgram = 3;
 
 // Other rules check that the nodes are right to refuse these requests.
 bool NamesLimit(const registry::ResponseBody& body) {
@@ -55,7 +58,7 @@ void ClientContract::OnClientStep(const registry::Client& client,
          absl::StrCat("has no result of call ",
                       deadlines_.begin()->second.value(), " at its deadline"));
   }
-  for (size_t which = 0; which < 3; ++which) {
+  for (size_t which = 0; which < kSessionsOfProgram; ++which) {
     if (client.session(which) != registry::SessionId()) {
       CheckBelief(client.session(which), client.session_valid_until(which));
     }
@@ -178,7 +181,8 @@ void ClientContract::OnDone(const registry::CallDone& done, bool canceled) {
         "call ", done.call.value(), " (",
         call.operation ? raft::Describe(*call.operation) : "a read", ") after ",
         (calm_->now() - call.began) / kMillisecond,
-        " ms: ", raft::Describe(done.result));
+        " ms: ", std::string(ToString(error)), ", ",
+        registry::CauseOf(done.result).detail);
   };
   if (error == Error::kUnavailable && call.attempts > 0) {
     Fail("client", "denies any effect of the unanswered " + what());
@@ -187,9 +191,9 @@ void ClientContract::OnDone(const registry::CallDone& done, bool canceled) {
       !calm_->Covers(call.began, Calm::kClientsSettleUs)) {
     return;
   }
-  violations_->Judged("untouched_calls_succeed");
+  violations_->Judged("untouched_requests_succeed");
   if (error == Error::kUnavailable || error == Error::kOutcomeUnknown) {
-    violations_->Add(Violation::Kind::kLiveness, "untouched_calls_succeed",
+    violations_->Add(Violation::Kind::kLiveness, "untouched_requests_succeed",
                      absl::StrCat("all nodes are healthy, but client ",
                                   process_, " fails ", what()));
   }

@@ -4,7 +4,7 @@
 //                 a command unavailable only if every attempt was refused.
 //   lease_belief  It relies on a lease for 95% of the TTL, counted from when it
 //                 sent the last keep-alive that succeeded.
-//   untouched_calls_succeed  See calm.h.
+//   untouched_requests_succeed  See calm.h.
 #ifndef RAREGISTRY_SIM_CONTRACTS_CLIENT_CONTRACT_H_
 #define RAREGISTRY_SIM_CONTRACTS_CLIENT_CONTRACT_H_
 

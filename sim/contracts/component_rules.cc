@@ -38,7 +38,7 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
     std::erase_if(held_back_,
                   [this](const auto& one) { return !IsCongested(one.first); });
     OnEvent(event);
-    if (all_->hosts_.OnStep(process_, options_.actors.library, event,
+    if (all_->hosts_.OnStep(process_, options_.actors.library, now_, event,
                             effects)) {
       all_->calls_.Examine();
     }
@@ -54,11 +54,16 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
 
   void OnSent(registry::ConnectionId connection,
               std::string_view bytes) override {
-    streams_.OnSent(connection, bytes);
+    if (listens_) {
+      streams_.OnSent(connection, bytes);
+    }
   }
 
   void OnReceived(registry::ConnectionId connection, std::string_view bytes,
                   bool from_socket) override {
+    if (!listens_) {
+      return;
+    }
     if (from_socket) {
       streams_.OnSocketBytes(connection, bytes);
     } else {
@@ -79,14 +84,15 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
       }
     }
     // An audit visits all actors, so a large host gets fewer audits.
-    if (++turns_since_audit_ < 8 + hosting().entries() / 2) {
+    if (hosting().entries() == 0 ||
+        ++turns_since_audit_ < 8 + hosting().entries() / 2) {
       return;
     }
     turns_since_audit_ = 0;
     const registry::HostAudit audit(hosting(), options_.actors);
     if (Judge("host_bookkeeping", audit.WhyInconsistent())) {
       Judge("program_bounds", audit.WhyOverBounds());
-      Judge("no_idle_waits", audit.WhyWorkWaits());
+      Judge("hosts_begin_work", audit.WhyWorkWaits());
     }
   }
 
@@ -103,7 +109,7 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
       now_ = tick->now;
     } else if (const auto* call = std::get_if<registry::StartMessage>(&event)) {
       if (!exits_) {
-        all_->calls_.OnStart(process_, *call, now_);
+        all_->calls_.OnStart(process_, *call, now_, options_.actors.slots);
       }
     } else if (const auto* message =
                    std::get_if<registry::MessageReceived>(&event)) {
@@ -113,8 +119,16 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
       if (got->request.actor->activate.empty() && !got->request.actor->poll) {
         OnRequest(got->ticket);
       }
+    } else if (std::holds_alternative<registry::Listening>(event)) {
+      listens_ = true;
     } else if (std::holds_alternative<registry::EndWaits>(event) ||
                std::holds_alternative<registry::EndProgram>(event)) {
+      // Two exiting programs may each wait for the other's name.
+      if (std::ranges::any_of(all_->programs_, [this](const auto& other) {
+            return other.first != process_ && other.second->exits_;
+          })) {
+        all_->calm_.Disturb();
+      }
       exits_ = true;
       all_->calls_.OnExit(process_);
     }
@@ -161,6 +175,7 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
   ClientContract client_;
   OwnStreams streams_;
   raft::Time now_;
+  bool listens_ = false;  // Otherwise it has no connection to itself.
   bool exits_ = false;
   size_t turns_since_audit_ = 0;
   // The requests that have arrived since their connection became congested.

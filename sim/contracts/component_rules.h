@@ -4,8 +4,8 @@
 //   program_bounds    Its queues and saves stay within their limits, and it
 //                     runs no request that has arrived while too many replies
 //                     wait for the caller.
-//   no_idle_waits     At the end of a turn, no call, save or delivery waits in
-//                     a host that could begin it.
+//   hosts_begin_work  Between two turns, no call, save or delivery waits in a
+//                     host that could begin it.
 //   exact_bytes       See own_streams.h.
 #ifndef RAREGISTRY_SIM_CONTRACTS_COMPONENT_RULES_H_
 #define RAREGISTRY_SIM_CONTRACTS_COMPONENT_RULES_H_
@@ -35,7 +35,7 @@ class ComponentRules : public ProcessWitness {
   void OnPause(Instant until) override { calm_.Disturb(until); }
 
   Calm& calm() { return calm_; }
-  // Call this regularly once the calm has begun. `time` is the cluster's.
+  // Call this regularly after Calm::Begin. `time` is the cluster's.
   void Examine(const registry::StateMachine& state, registry::ClusterTime time);
 
  private:

@@ -27,7 +27,7 @@ class ContractsTest : public testing::Test {
 
   Scheduler scheduler_;
   Violations violations_;
-  Calm calm_{&scheduler_, /*slack_us=*/0, /*quota=*/0};
+  Calm calm_{&scheduler_, {}};
 };
 
 class ClientContractTest : public ContractsTest {
@@ -133,7 +133,7 @@ TEST_F(ClientContractTest, AFaultExcusesCallsOnlyForAWhile) {
   Advance(1);
   StartRead(kSecond);
   FailCall();
-  EXPECT_EQ(Violated(), "untouched_calls_succeed");
+  EXPECT_EQ(Violated(), "untouched_requests_succeed");
 }
 
 class CallServiceTest : public ContractsTest {
@@ -149,7 +149,7 @@ class CallServiceTest : public ContractsTest {
   }
   void HostStep(const registry::ProgramEvent& event,
                 const registry::ProgramEffects& effects) {
-    hosts_.OnStep(4, raft::kNewestVersion, event, effects);
+    hosts_.OnStep(4, raft::kNewestVersion, Time(), event, effects);
   }
   void RunHandler(raft::Duration took) {
     HostStep(raft::Tick{},
@@ -163,7 +163,7 @@ class CallServiceTest : public ContractsTest {
                     .key = "k",
                     .deadline = Time(4 * kSecond),
                     .method = method},
-                   Time());
+                   Time(), /*slots=*/1);
   }
   void FailCall() { calls_.OnDone(kCaller, {.error = Error::kUnavailable}); }
 
@@ -193,7 +193,7 @@ TEST_F(CallServiceTest, ACallDoesNotWaitBesideAnIdleHost) {
   EXPECT_EQ(Violated(), "");
   Advance(1);
   calls_.Examine();
-  EXPECT_EQ(Violated(), "no_idle_waits");
+  EXPECT_EQ(Violated(), "calls_do_not_wait");
 }
 
 TEST(OwnStreamsTest, EachEndReceivesWhatTheOtherHasSent) {

@@ -254,7 +254,7 @@ std::string HostAudit::WhyOverBounds() const {
 }
 
 bool HostAudit::HasFullQueue() const {
-  return 2 * hosting_.calls_.queued_bytes_ >= options_.queued_bytes_max ||
+  return hosting_.calls_.queued_bytes_ >= options_.queued_bytes_max / 8 * 7 ||
          std::ranges::any_of(
              hosting_.calls_.calls_of_, [this](const auto& one) {
                return one.second.queue.size() >= options_.queue_max;

@@ -11,11 +11,14 @@ bool HostTable::Host::Serves(const std::string& type,
          std::ranges::count(settings.methods, method) > 0;
 }
 
-bool HostTable::OnStep(Process process, raft::Version library,
+bool HostTable::OnStep(Process process, raft::Version library, raft::Time now,
                        const registry::ProgramEvent& event,
                        const registry::ProgramEffects& effects) {
   if (const auto* added = std::get_if<registry::HostActors>(&event)) {
     hosts_[{process, added->host}] = {process, *added, library};
+  } else if (const auto* seen = std::get_if<registry::HandlersSeen>(&event);
+             seen != nullptr && hosts_.contains({process, seen->host})) {
+    OnHandlersSeen(&hosts_.at({process, seen->host}), *seen, now);
   } else if (const auto* run = std::get_if<registry::BatchRun>(&event)) {
     for (auto& [id, host] : hosts_) {
       if (id.first == process) {
@@ -34,17 +37,26 @@ bool HostTable::OnStep(Process process, raft::Version library,
       }
     } else if (const auto* changed =
                    std::get_if<registry::ActorHostChanged>(&effect)) {
-      const auto host = hosts_.find({process, changed->host});
-      host->second.accepts =
-          changed->state == registry::ActorHostState::kAccepting;
-      stopped |= !host->second.accepts;
+      Host& host = hosts_.at({process, changed->host});
+      host.accepts = changed->state == registry::ActorHostState::kAccepting;
+      stopped |= !host.accepts;
       if (changed->state == registry::ActorHostState::kDrained &&
-          host->second.batches.empty()) {
-        hosts_.erase(host);
+          host.batches.empty()) {
+        hosts_.erase({process, changed->host});
       }
     }
   }
   return stopped;
+}
+
+void HostTable::OnHandlersSeen(Host* host, const registry::HandlersSeen& seen,
+                               raft::Time now) {
+  for (const registry::RunningHandler& handler : seen.running) {
+    const auto batch = host->batches.find(handler.activation);
+    if (batch != host->batches.end()) {
+      batch->second.running_us = (now - handler.since).value();
+    }
+  }
 }
 
 void HostTable::OnBatchRun(Host* host, const registry::BatchRun& run) {

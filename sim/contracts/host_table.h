@@ -19,6 +19,7 @@ class HostTable {
   struct Batch {
     std::string key;
     std::vector<std::string> methods;
+    int64_t running_us = 0;  // when the host last inspected its handlers
   };
   struct Host {
     Process process = 0;
@@ -35,8 +36,9 @@ class HostTable {
 
   explicit HostTable(const Calm* calm) : calm_(calm) {}
 
-  // Returns whether a host has stopped accepting actors.
-  bool OnStep(Process process, raft::Version library,
+  // `now` is the program's time. Returns whether a host has stopped accepting
+  // actors.
+  bool OnStep(Process process, raft::Version library, raft::Time now,
               const registry::ProgramEvent& event,
               const registry::ProgramEffects& effects);
   // Returns whether the host has just become full.
@@ -70,6 +72,8 @@ class HostTable {
     std::map<std::string, int64_t> run_us;  // a moving average for each method
   };
 
+  void OnHandlersSeen(Host* host, const registry::HandlersSeen& seen,
+                      raft::Time now);
   void OnBatchRun(Host* host, const registry::BatchRun& run);
   const Actor* Find(const std::string& type, const std::string& key) const;
 

@@ -64,14 +64,14 @@ void MessageWaits::Judge(const std::string& type, const std::string& key,
   if (idle == nullptr) {
     return;
   }
-  violations_->Judged("no_idle_waits");
+  violations_->Judged("messages_do_not_wait");
   const Instant now = calm_->now();
   const auto known = earlier.find(message.id);
   const Instant since = waits_[message.id] = std::max(
       known == earlier.end() ? now : known->second, hosts_->BusyAt(type, key));
   if (now - since > calm_->longest_wait_us()) {
     violations_->Add(
-        Violation::Kind::kLiveness, "no_idle_waits",
+        Violation::Kind::kLiveness, "messages_do_not_wait",
         absl::StrCat("message ", message.id.value(), " (", message.method,
                      ") for ", type, "/", key, " has been due for ",
                      (now - since) / kMillisecond, " ms, although client ",

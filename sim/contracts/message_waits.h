@@ -1,7 +1,7 @@
-// MessageWaits checks `no_idle_waits` for durable messages and timers: while no
-// fault is recent, a message that is due and first in its queue does not wait
-// for 1 s beside an idle host that has its method. The pauses after a failure
-// are part of the due time. The waits after a crash are exempt.
+// MessageWaits checks `messages_do_not_wait`. While no fault is recent, a
+// durable message or timer that is due and first in its queue does not wait for
+// 1 s beside an idle host that has its method. The pauses after a failure are
+// part of the due time. The waits after a crash are exempt.
 #ifndef RAREGISTRY_SIM_CONTRACTS_MESSAGE_WAITS_H_
 #define RAREGISTRY_SIM_CONTRACTS_MESSAGE_WAITS_H_
 

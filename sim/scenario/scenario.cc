@@ -184,6 +184,21 @@ void DrawFirstVoters(uint64_t seed, Walk walk, WorldConfig* config) {
       fixed > 0 ? fixed : 1 + static_cast<uint32_t>(draws.Below(config->nodes));
 }
 
+// The operations after the heal come late enough for the rules of service.
+void DrawLateOperations(const SeedOptions& options, Scenario* scenario) {
+  constexpr int64_t kLaterUs = 3'300'000;
+  if (options.standard || options.plan.has_value() ||
+      !scenario->plan.lingering.empty() ||
+      !Draws(options.seed, ShapeKey::kCalm).Chance(300'000)) {
+    return;
+  }
+  for (TimedOperation& operation : scenario->operations) {
+    if (operation.at_us > scenario->plan.heal_at_us)
+      operation.at_us += kLaterUs;
+  }
+  scenario->config.length_us = scenario->EndUs() * 85 / 100 + kLaterUs;
+}
+
 }  // namespace
 
 Scenario DrawScenario(const SeedOptions& options) {
@@ -240,6 +255,7 @@ Scenario DrawScenario(const SeedOptions& options) {
   DrawFeatures(options, walk, &scenario);
   DrawMixedReleases(options, HasCrashes(options.profile), &scenario);
   DrawExtremes(options, &scenario);
+  DrawLateOperations(options, &scenario);
   return scenario;
 }
 

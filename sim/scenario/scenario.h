@@ -93,8 +93,8 @@ struct WorldConfig {
   std::optional<Victim> leader;  // the first one; by default, the seed decides
   bool client_faults = true;     // see clients/client_faults.h
   bool lease_only = false;       // All nodes have `name_release = lease`.
-  // From then on, programs still act, but have no faults of their own; 0:
-  // never.
+  // If positive, the programs' own faults end at this time, but their actions
+  // continue.
   int64_t calm_us = 0;
 
   bool operator==(const WorldConfig&) const = default;

@@ -304,11 +304,12 @@ void DrawOldReleases(const SeedOptions& options, Scenario* scenario) {
   DrawMixedReleases(options, HasCrashes(options.profile), scenario);
 }
 
-// In a fifth of the runs, all faults end at the heal and the programs keep
+// In some runs, all faults end at the heal and the programs keep
 // acting, so that the rules of service can judge their calls.
 void DrawCalm(const SeedOptions& options, Scenario* scenario) {
   WorldConfig& config = scenario->config;
-  if (!Draws(options.seed, ShapeKey::kCalm).Chance(200'000) ||
+  if (!Draws(options.seed, ShapeKey::kCalm)
+           .Chance(options.profile == Profile::kHealthy ? 600'000 : 200'000) ||
       !scenario->plan.lingering.empty() || config.degraded_sync_us > 0 ||
       FindDisaster(*scenario) != nullptr ||
       (FindWorkload(*scenario, "names") == nullptr &&

@@ -32,6 +32,7 @@ class WriterWorkload : public ProgramWorkload {
                             /*open_session=*/false));
   }
 
+  bool HasNoFaults() const override { return true; }
   void OnRecovery() override {
     keys_.clear();
     recovered_at_ = host_->state().applied();

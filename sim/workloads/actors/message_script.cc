@@ -291,6 +291,8 @@ class MessageScript::Workload : public ProgramWorkload {
                            {Ms(), save->key, ""});
   }
 
+  bool HasNoFaults() const override { return true; }
+
   WorkloadHost* const world;
   std::vector<Program*> programs;
 

@@ -51,6 +51,13 @@ std::string CallRules::Begin(const std::string& text, Process server,
   return message.begun;
 }
 
+void CallRules::CheckReplies(bool over_limit, const std::string& text) {
+  Judged("program_bounds");
+  if (!over_limit) return;
+  Wrong("program_bounds",
+        "message " + text + " begins although its caller is congested");
+}
+
 void CallRules::End(const std::string& text, bool held) {
   const Message& message = messages_.at(std::stoull(text));
   if (!held || ledger_->WasTaken(kServers, message.key, message.token)) return;

@@ -11,6 +11,8 @@
 //                   some moment during the call
 //   answer_in_time  each message has a result by its deadline
 //   brings_out      messages sent before a program exits are delivered
+//   program_bounds  no message begins while too many replies wait for its
+//                   caller
 // A server whose name an operator removed may overlap with its successor until
 // it notices, so the order of those two is not checked.
 #ifndef RAREGISTRY_SIM_WORKLOADS_NAMES_CALL_RULES_H_
@@ -63,6 +65,7 @@ class CallRules {
   // A holder of the name begins the message. Returns its reply.
   std::string Begin(const std::string& text, Process server,
                     registry::Revision token);
+  void CheckReplies(bool over_limit, const std::string& text);
   // The message with this reply has finished. `held` means that the lease was
   // still valid.
   void End(const std::string& text, bool held);

@@ -103,6 +103,9 @@ void NameClient::Begin() {
   serving_ = std::make_unique<SimulatedServers>(
       seed_, process_, self_.life(), scheduler_, rules_, tell,
       /*quick=*/options_.race || calm_);
+  serving_->CheckRepliesWith([this, bounds](registry::ConnectionId caller) {
+    return self_->receiver().UnsentTo(caller) > bounds.congested_bytes;
+  });
   watching_ = std::make_unique<SimulatedViews>(
       ledger_, tell,
       [this](std::string_view checker, const std::string& text) {

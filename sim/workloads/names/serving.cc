@@ -173,6 +173,8 @@ void SimulatedServers::Begin(HeldId held, Server* server) {
       tell_(registry::MessageRun{held, step->message.ticket, CallOutcome::kFull,
                                  ""});
     } else if (step->action == ServerAction::kMessage) {
+      rules_->CheckReplies(is_over_limit_(step->message.ticket.connection),
+                           step->message.text);
       run.reply = rules_->Begin(step->message.text, process_, step->token);
       const uint64_t number = ++last_run_;
       Schedule(std::move(run), number,

@@ -55,6 +55,11 @@ class SimulatedServers {
   void OnTakeBack(registry::HeldId held);
   void OnCongestion(registry::CallerCongested change);
   void OnInspect(const registry::InspectServers& inspect, raft::Time now);
+  // `is_over_limit` says whether too many replies wait for a connection.
+  void CheckRepliesWith(
+      std::function<bool(registry::ConnectionId)> is_over_limit) {
+    is_over_limit_ = std::move(is_over_limit);
+  }
   // From now on, no step takes long.
   void BeQuick() { quick_ = true; }
   void OnDone(const registry::MessageDone& done);
@@ -105,6 +110,7 @@ class SimulatedServers {
   CallRules* const rules_;
   const std::function<void(registry::ProgramEvent)> tell_;
   bool quick_;
+  std::function<bool(registry::ConnectionId)> is_over_limit_;
   std::set<registry::ConnectionId> congested_;
   raft::Time now_;
   registry::SessionSeen session_;
