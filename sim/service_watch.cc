@@ -12,6 +12,9 @@ constexpr int64_t kRoundTripsPerCall = 20;
 // Calm's settling times allow for this election timeout.
 constexpr int64_t kUsualElectionUs = 400'000;
 
+// With more jitter, the workloads' short leases expire without a fault.
+constexpr int64_t kMostJitterUs = 5 * kMillisecond;
+
 Calm::Options CalmOptionsOf(const WorldConfig& config) {
   const LinkProfile& links = config.links;
   const DiskProfile& disk = config.disk;
@@ -31,7 +34,7 @@ Calm::Options CalmOptionsOf(const WorldConfig& config) {
 bool HasBuiltInFault(const WorldConfig& config) {
   const LinkProfile& links = config.links;
   return config.cut.at != 0 || links.bytes_per_second > 0 || links.drop > 0 ||
-         links.corrupt > 0;
+         links.corrupt > 0 || links.jitter_us > kMostJitterUs;
 }
 
 }  // namespace
