@@ -270,6 +270,15 @@ void Calls::OnEvent(MessageAnswered&& event, CallsEffects* effects) {
   Pump(id, effects);
 }
 
+Pid Calls::RecipientOf(MessageId message) const {
+  const auto found = messages_.find(message);
+  if (found == messages_.end()) return {};
+  const auto route = routes_.find(found->second.route);
+  return route != routes_.end() && route->second.at.has_value()
+             ? route->second.at->process
+             : Pid();
+}
+
 // Handles the response of a server that has started the message or is full.
 void Calls::Finish(MessageAnswered&& event, CallsEffects* effects) {
   switch (event.outcome) {

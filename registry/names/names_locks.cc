@@ -51,6 +51,13 @@ bool Names::MayHoldAs(uint64_t process) const {
          process == ProcessOf(held, name.processes.second);
 }
 
+bool Names::Keeps(Pid process) const {
+  const auto found = names_.find(HeldId(process.local % kSecondProcess));
+  return found != names_.end() && !found->second.released() &&
+         found->second.cluster_is<Name::Registered>() &&
+         IsOwn(found->first, found->second, {.pid = process});
+}
+
 bool Names::IsOwn(HeldId held, const Name& name,
                   const Registration& one) const {
   return one.pid ==

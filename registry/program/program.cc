@@ -454,8 +454,8 @@ void Program::OnEvent(HostClosed event, ProgramEffects* effects) {
 // A program keeps its servers' names until it has delivered its own messages.
 // A message to one of those servers must therefore not wait for a successor.
 void Program::OnEvent(MessageAnswered event, ProgramEffects* effects) {
-  if (event.outcome == CallOutcome::kNoProcess && event.address == address_ &&
-      refused_at_exit_.erase(event.message.value()) > 0) {
+  if (stage_ >= Stage::kEnds && event.outcome == CallOutcome::kNoProcess &&
+      names_.Keeps(calls_.RecipientOf(event.message))) {
     event.outcome = CallOutcome::kFull;
     event.text = kProgramEnds;
   }
@@ -469,10 +469,6 @@ void Program::OnEvent(MessageReceived event, ProgramEffects* effects) {
     return;
   }
   const bool stands = names_.MayHoldAs(event.process.local);
-  if (stage_ >= Stage::kEnds && stands &&
-      !servers_.IsReleased(HeldId(event.process.local % kSecondProcess))) {
-    refused_at_exit_.insert(event.ticket.id);
-  }
   servers_.OnReceived(std::move(event), stands, effects);
 }
 
@@ -538,11 +534,6 @@ void Program::OnEvent(MessageRun event, ProgramEffects* effects) {
 }
 
 void Program::OnEvent(const TakenBack& event, ProgramEffects* effects) {
-  if (stage_ >= Stage::kEnds && !servers_.IsReleased(event.held)) {
-    for (const CallTicket& ticket : event.messages) {
-      refused_at_exit_.insert(ticket.id);
-    }
-  }
   if (servers_.OnTakenBack(event, effects) && stage_ < Stage::kLeaves) {
     ToNames(ReleaseName{event.held}, effects);
   }

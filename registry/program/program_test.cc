@@ -317,6 +317,36 @@ TEST_F(ProgramTest, EndsAfterWhatRunsAndIsRefusedFromThenOn) {
   EXPECT_EQ(Told<NameLost>()[0].detail, kProgramEnds);
 }
 
+// A successor can get the name only if the program does not keep it.
+class OwnServerAtExitTest : public ProgramTest {
+ protected:
+  bool IsFinalWhenRefused(SessionId session, bool released) {
+    StartServer();
+    Do(StartMessage{.message = MessageId(1),
+                    .only = ProcessAt{{session, kHeld.value()}, address_},
+                    .deadline = Time(1) + Millis(5'000)});
+    Do(HostOpened{address_});
+    EXPECT_EQ(Told<SendMessage>().size(), 1U);
+    if (released) Do(ReleaseName{kHeld});
+    Do(EndWaits{});
+    Do(MessageAnswered{address_, MessageId(1), CallOutcome::kNoProcess});
+    const std::vector<MessageDone> done = Told<MessageDone>();
+    return !done.empty() && done[0].text.ends_with(kProgramEnds);
+  }
+};
+
+TEST_F(OwnServerAtExitTest, AMessageDoesNotWaitForANameThatIsKept) {
+  EXPECT_TRUE(IsFinalWhenRefused(session_, /*released=*/false));
+}
+
+TEST_F(OwnServerAtExitTest, AReleasedServerMayHaveASuccessor) {
+  EXPECT_FALSE(IsFinalWhenRefused(session_, /*released=*/true));
+}
+
+TEST_F(OwnServerAtExitTest, AServerOfAnEarlierSessionMayHaveASuccessor) {
+  EXPECT_FALSE(IsFinalWhenRefused(SessionId(6), /*released=*/false));
+}
+
 TEST_F(ProgramTest, ALookupBypassesNamesUnlessItMustWait) {
   StartServer();
   uint64_t question = 0;

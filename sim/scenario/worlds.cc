@@ -309,7 +309,7 @@ void DrawOldReleases(const SeedOptions& options, Scenario* scenario) {
 void DrawCalm(const SeedOptions& options, Scenario* scenario) {
   WorldConfig& config = scenario->config;
   if (!Draws(options.seed, ShapeKey::kCalm)
-           .Chance(options.profile == Profile::kHealthy ? 600'000 : 200'000) ||
+           .Chance(options.profile == Profile::kHealthy ? 500'000 : 120'000) ||
       !scenario->plan.lingering.empty() || config.degraded_sync_us > 0 ||
       FindDisaster(*scenario) != nullptr ||
       (FindWorkload(*scenario, "names") == nullptr &&
