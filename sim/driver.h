@@ -33,12 +33,13 @@ class World : public NetworkSink, public ApplyWitness {
                   &scheduler_, &network_, &violations_, &trail_),
         checker_(ClusterOptionsOf(scenario, {}, {}).copies(), &violations_,
                  this),
-        cluster_(ClusterOptionsOf(scenario, observers.files, observers.nodes),
+        cluster_(ClusterOptionsOf(scenario, observers.files,
+                                  waiting_.Observer(observers.nodes)),
                  &scheduler_, &network_, &checker_, &violations_, &trail_),
         operators_(scenario.seed, FirstOperator(scenario), &scheduler_,
                    &network_, &cluster_),
         injector_(scenario.plan, scenario.config.links, &scheduler_, &network_,
-                  &cluster_, &workload_, &operators_) {}
+                  &cluster_, &workload_, &operators_, &waiting_) {}
 
   SimulationResult Run();
 
@@ -132,6 +133,7 @@ class World : public NetworkSink, public ApplyWitness {
   SimNetwork network_;
   Workload workload_;
   ClusterChecker checker_;
+  WaitingFaults waiting_{&scenario_.plan, &scheduler_, scenario_.config.nodes};
   Cluster cluster_;
   OperatorClients operators_;
   FaultInjector injector_;

@@ -16,7 +16,7 @@ void Narrator::Note(std::string_view kind, const std::string& text) const {
 }
 
 void Narrator::NoteFault(const FaultPlan& plan, const Strike& strike) const {
-  const Fault& fault = plan.at(strike.fault);
+  const Fault fault = BindThat(plan.at(strike.fault), strike.that);
   std::string text = raft::Describe(fault);
   if (!strike.problem.empty()) text += " (but " + strike.problem + ")";
   if (observers_.notes) {

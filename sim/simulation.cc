@@ -188,6 +188,7 @@ void World::Run(const SimEvent& event) {
   if (event.kind == SimEvent::Kind::kFault) service_.BeforeFault();
   if (!programs_ || !programs_->OnEvent(event)) Dispatch(event);
   if (programs_) programs_->AfterEvent(event);
+  waiting_.AfterEvent();
   service_.AfterEvent(injector_, checker_, programs_.get());
   if (injector_.restless() || injector_.sick() != 0) {
     recent_leader_.Observe(cluster_, scheduler_.now());
@@ -255,10 +256,8 @@ SimulationResult World::Result() {
   result.points_passed = points_passed_;
   result.history = workload_.history();
   result.writes = trail_.writes();
-  const std::vector<TimedFault>& faults = scenario_.plan.faults;
-  result.writes.SetPeriod(
-      faults.empty() ? INT64_MAX : faults.front().at_us,
-      std::min(WritesEndUs(scenario_), result.simulated_us));
+  result.writes.SetPeriod(injector_.first_us(), std::min(WritesEndUs(scenario_),
+                                                         result.simulated_us));
   if (programs_) result.operations = programs_->steps_taken();
   SetAllCounts(&result);
   return result;

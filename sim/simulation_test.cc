@@ -244,11 +244,6 @@ TEST(SimulationTest, EveryWorldVariesItsTimersAndLinks) {
 }
 
 TEST(SimulationTest, SeedsDrawEveryFault) {
-  const std::map<std::string_view, const char*> never_drawn = {
-      {"Isolate", "Seeds combine Topology and ClientCut instead."},
-      {"Transfer", "Seeds let their clients request transfers instead."},
-      {"ChangeMembers", "Seeds let their clients request changes instead."},
-      {"Snapshot", "Seeds draw small limits, which cause snapshots."}};
   std::set<std::string_view> drawn;
   for (const char* world : {"cluster", "mixed", "proxies"}) {
     for (uint64_t seed = 1; seed <= 100; ++seed) {
@@ -259,8 +254,7 @@ TEST(SimulationTest, SeedsDrawEveryFault) {
     }
   }
   for (const Fault& kind : AllFaultKinds()) {
-    EXPECT_NE(drawn.contains(NameOf(kind)), never_drawn.contains(NameOf(kind)))
-        << "Draw " << NameOf(kind) << ", or say above why seeds do not.";
+    EXPECT_TRUE(drawn.contains(NameOf(kind))) << NameOf(kind);
   }
 }
 

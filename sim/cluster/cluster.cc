@@ -103,7 +103,7 @@ registry::ReplicaOptions Cluster::ReplicaOptionsOf(uint32_t node) const {
       .heartbeat = options_.heartbeat,
       .election = options_.election,
       .session_ttl_max = raft::Millis(options_.bounds.session_ttl_max_ms),
-      .lease_only = options_.lease_only,
+      .lease_only = nodes_[node]->lease_only.value_or(options_.lease_only),
       .seed = options_.seed,
       .boot = draws.Next(),
       .storage = options_.storage,

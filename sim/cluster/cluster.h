@@ -305,6 +305,7 @@ class Cluster {
   void FillDisk(uint32_t node, uint64_t room);  // bytes that still fit
   void FreeDisk(uint32_t node);
   void SetReadOnly(uint32_t node, bool read_only);
+  void SetLeaseOnly(uint32_t node, bool lease_only);  // from its next boot
   void SetSlowness(uint32_t node, int64_t percent);
   void SetDiskSlowness(uint32_t node, int64_t percent);
   void SetClockRate(uint32_t node, int64_t rate_ppm);

@@ -67,6 +67,10 @@ void Cluster::StallDisk(uint32_t node, int64_t length_us) {
   if (up(node)) at(node).queue.Stall(scheduler_->now() + length_us);
 }
 
+void Cluster::SetLeaseOnly(uint32_t node, bool lease_only) {
+  at(node).lease_only = lease_only;
+}
+
 void Cluster::SetSlowness(uint32_t node, int64_t percent) {
   at(node).slowness = percent;
   at(node).turns.set_slowness(percent);

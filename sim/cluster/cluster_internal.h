@@ -178,6 +178,7 @@ struct Cluster::Node {
   int64_t slowness = 100;
   raft::Versions versions = raft::kNewestVersions;  // of its release
   raft::Behavior behavior;
+  std::optional<bool> lease_only;  // replaces that of ClusterOptions
   raft::Version allowed;  // the newest, in this life or an earlier one
   std::optional<StrangeDisk> stranger;  // it runs on this, for good
   bool wrong_directory = false;         // its next boot finds another node's

@@ -23,8 +23,9 @@ constexpr int64_t kStepMinUs = 1'000;
 FaultInjector::FaultInjector(const FaultPlan& plan, const LinkProfile& fair,
                              Scheduler* scheduler, SimNetwork* network,
                              Cluster* cluster, Workload* workload,
-                             OperatorClients* operators)
+                             OperatorClients* operators, WaitingFaults* waiting)
     : plan_(plan),
+      waiting_(waiting),
       at_(fair, scheduler, network, cluster, workload, operators) {}
 
 void FaultInjector::Start(Process processes) {
@@ -32,6 +33,8 @@ void FaultInjector::Start(Process processes) {
   at_.SetLinks();
   for (size_t i = 0; i < plan_.faults.size(); ++i) {
     const TimedFault& timed = plan_.faults[i];
+    if (timed.wait.has_value()) continue;
+    first_us_ = std::min(first_us_, timed.at_us);
     if (timed.at_us >= plan_.heal_at_us &&
         !HasTrait<kMayFollowHeal>(timed.fault)) {
       at_.strikes.push_back({i, std::nullopt, "it comes after the heal", true});
@@ -48,7 +51,20 @@ void FaultInjector::OnEvent(const SimEvent& event) {
     return End(&active_.at(event.arg));
   }
   CHECK(event.kind == SimEvent::Kind::kFault);
-  Begin(Aim(event.arg), plan_.at(event.arg));
+  Fault& fault = plan_.faults[event.arg].fault;
+  if (ended_early_ && !HasTrait<kMayFollowHeal>(fault)) {
+    return at_.strikes.push_back(
+        {event.arg, at_.cluster->leader(), "it comes after EndFaults", true, "",
+         at_.scheduler->now().value(), waiting_->that(event.arg)});
+  }
+  first_us_ = std::min(first_us_, at_.scheduler->now().value());
+  fault = BindThat(fault, waiting_->that(event.arg));
+  if (std::holds_alternative<EndFaults>(fault)) {
+    ended_early_ = true;
+    Undo();
+  }
+  Begin(Aim(event.arg), fault);
+  waiting_->OnBegun(event.arg);
 }
 
 Strike FaultInjector::Aim(size_t fault) const {
@@ -60,7 +76,11 @@ Strike FaultInjector::Aim(size_t fault) const {
     why = std::visit([this](const auto& one) { return WhyAltered(one, at_); },
                      planned);
   }
-  return {fault, at_.cluster->leader(), why};
+  return {.fault = fault,
+          .leader = at_.cluster->leader(),
+          .problem = why,
+          .at_us = at_.scheduler->now().value(),
+          .that = waiting_->that(fault)};
 }
 
 void FaultInjector::Begin(Strike strike, const Fault& fault) {
@@ -90,12 +110,19 @@ bool FaultInjector::IsIdle() const {
          std::ranges::all_of(active_, &Active::over);
 }
 
-void FaultInjector::EndAll() {
+void FaultInjector::Undo() {
+  for (const auto& [fault, why] : waiting_->GiveUp()) {
+    at_.strikes.push_back({fault, std::nullopt, why, true});
+  }
   SettleArmed();
   for (Active& active : active_) End(&active);
   at_.cluster->Heal();
   at_.clients->Heal();
   planned_until_ = at_.scheduler->now();
+}
+
+void FaultInjector::EndAll() {
+  Undo();
   healed_ = true;
   upsets_ = 1;
   sick_ = 0;

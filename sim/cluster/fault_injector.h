@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "sim/cluster/injection.h"
+#include "sim/cluster/waiting_faults.h"
 
 namespace raregistry::sim {
 
@@ -18,7 +19,8 @@ class FaultInjector {
   // Everything outlives the injector. `fair` is how links are without weather.
   FaultInjector(const FaultPlan& plan, const LinkProfile& fair,
                 Scheduler* scheduler, SimNetwork* network, Cluster* cluster,
-                Workload* workload, OperatorClients* operators);
+                Workload* workload, OperatorClients* operators,
+                WaitingFaults* waiting);
 
   // Call this before Start. Weather, ClientCut and ProxyRestart then also hit
   // the processes below `end`.
@@ -34,6 +36,8 @@ class FaultInjector {
   void EndAll();
 
   uint64_t happened() const { return happened_; }
+  // When the first fault before the heal was due, or INT64_MAX.
+  int64_t first_us() const { return first_us_; }
   // What topologies, flaps and loops did, by name.
   std::vector<std::pair<std::string, uint64_t>> Effects() const;
   // Bit i: what lingers touches node i. Nothing else is wrong after Heal.
@@ -75,13 +79,17 @@ class FaultInjector {
   void Step(size_t index);
   void ReportOverlaps(const Active& ending);
   void End(Active* active);
+  void Undo();
 
-  const FaultPlan plan_;
+  FaultPlan plan_;  // A fault is bound to its Victim::kThat when it begins.
+  WaitingFaults* const waiting_;
   Injection at_;
   std::vector<Active> active_;    // also those that are over
   std::vector<Fault> lingering_;  // the plan's, victims by number
   uint64_t happened_ = 0;
   bool healed_ = false;
+  bool ended_early_ = false;  // by EndFaults
+  int64_t first_us_ = INT64_MAX;
   uint32_t sick_ = 0;
   bool restless_ = false;
   uint64_t upsets_ = 0;

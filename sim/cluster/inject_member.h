@@ -16,6 +16,13 @@ inline void Inject(const ChangeRelease& fault, Injection* at) {
   at->Report(at->cluster->ChangeRelease(at->Resolve(fault.victim), fault));
 }
 
+inline void Inject(const ChangeSettings& fault, Injection* at) {
+  const uint32_t node = at->MarkUnhealthy(fault.victim, fault.down_us);
+  at->cluster->SetLeaseOnly(node, fault.lease_only);
+  at->cluster->Crash(node, /*power=*/false, fault.down_us);
+  ++at->effects["settings_changed"];
+}
+
 inline void Inject(const WipeDisk& fault, Injection* at) {
   at->Report(at->cluster->WipeDisk(at->Resolve(fault.victim), fault));
 }
@@ -25,6 +32,9 @@ inline Lasting Inject(const CloneNode& fault, Injection* at) {
       at->cluster->CloneMember(at->Resolve(fault.victim), fault.with_disk));
   return Lasting([at] { at->cluster->StopClone(); });
 }
+
+// FaultInjector has ended the faults.
+inline void Inject(const EndFaults& /*fault*/, Injection* /*at*/) {}
 
 // The driver passes this fault to its operator.
 inline void Inject(const LoseCluster& /*fault*/, Injection* /*at*/) {}

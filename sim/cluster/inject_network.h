@@ -61,6 +61,17 @@ inline Lasting Inject(const SidecarRestart& fault, Injection* at) {
   return refusal;
 }
 
+inline Lasting Inject(const Intercept& fault, Injection* at) {
+  const size_t filter =
+      at->network->AddFilter(at->Resolve(fault.from), at->Resolve(fault.to),
+                             static_cast<size_t>(fault.type), fault.block);
+  return Lasting([at, filter, withhold = at->Withholder()] {
+    const uint64_t caught = at->network->RemoveFilter(filter);
+    at->effects["messages_intercepted"] += caught;
+    if (caught == 0) withhold("no such message was sent");
+  });
+}
+
 inline Lasting Inject(const Clog& fault, Injection* at) {
   return at->Cut({{fault.from, fault.to}});
 }

@@ -22,6 +22,8 @@ struct Strike {
   std::string problem = {};
   bool withheld = false;
   std::string place = {};  // the file and the offset that it has corrupted
+  int64_t at_us = 0;
+  std::optional<uint32_t> that = {};  // see Victim::kThat
 };
 
 // These examine a fault just before it begins, and return an empty string if

@@ -245,6 +245,25 @@ std::vector<Victim> VictimsOf(const Fault& fault) {
   return victims;
 }
 
+Fault BindThat(Fault fault, std::optional<uint32_t> node) {
+  // Fields shows constant references, but `fault` is not constant.
+  const auto bind = [node](const Victim& victim) {
+    if (victim.node != Victim::kThat || !node.has_value()) return;
+    const_cast<Victim&>(victim).node = *node;
+  };
+  const auto visit = [&bind]<typename T>(std::string_view, const T& field) {
+    if constexpr (std::is_same_v<T, Victim>) {
+      bind(field);
+    } else if constexpr (std::is_same_v<T, std::optional<Victim>>) {
+      if (field.has_value()) bind(*field);
+    } else if constexpr (std::is_same_v<T, std::vector<Victim>>) {
+      std::ranges::for_each(field, bind);
+    }
+  };
+  std::visit([&visit](const auto& one) { one.Fields(visit); }, fault);
+  return fault;
+}
+
 const FaultFacts& FactsOf(const Fault& fault) {
   return *std::visit([](const auto& one) { return &one.kFacts; }, fault);
 }
@@ -260,6 +279,7 @@ std::string ToText(const FaultPlan& plan) {
   std::string text;
   for (const TimedFault& timed : plan.faults) {
     text += std::to_string(timed.at_us) + " us  " +
+            (timed.wait ? "when " + timed.wait->condition + ": " : "") +
             raft::Describe(timed.fault) + "\n";
   }
   text += std::to_string(plan.heal_at_us) + " us  heal\n";

@@ -13,6 +13,7 @@
 #define RAREGISTRY_SIM_FAULTS_FAULT_PLAN_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <variant>
@@ -45,7 +46,8 @@ struct Fault
                    ClientHop, DiskFailure, DiskFull, DiskReadOnly, DamageDisk,
                    PathStall, CleanStop, ReplaceDisk, ChangeRelease, WipeDisk,
                    CloneNode, LoseCluster, Isolate, SidecarRestart,
-                   TransferLeader, Reconfigure, CompactLog, ProxyRestart> {
+                   TransferLeader, Reconfigure, CompactLog, ProxyRestart,
+                   Intercept, ChangeSettings, EndFaults> {
   RAREGISTRY_DECLARE_VARIANT(Fault);
 };
 
@@ -54,6 +56,8 @@ std::string_view NameOf(const Fault& fault);
 int64_t PlannedLengthUs(const Fault& fault);
 // Returns the fault's fields of this type, and the roles in a partition's side.
 std::vector<Victim> VictimsOf(const Fault& fault);
+// Replaces each Victim::kThat with the node, if there is one.
+Fault BindThat(Fault fault, std::optional<uint32_t> node);
 const FaultFacts& FactsOf(const Fault& fault);
 // One fault of each kind, with the default values of its fields.
 std::vector<Fault> AllFaultKinds();
@@ -123,11 +127,24 @@ enum class FaultClass : uint64_t {
   kCount,
 };
 
+// What a fault waits for, from its time on.
+struct FaultWait {
+  bool follows = false;  // It first waits until the previous fault has begun.
+  // In the words of registry/conditions. Only a fault that follows another may
+  // have none, and then its Victim::kThat is that of the other fault.
+  std::string condition = {};
+  int64_t after_us = 0;
+  bool operator==(const FaultWait&) const = default;
+  RAREGISTRY_FIELDS(follows, condition, after_us)
+};
+
 struct TimedFault {
-  int64_t at_us = 0;
+  int64_t at_us = 0;  // A fault that follows another has the same time.
   Fault fault;
+  std::optional<FaultWait> wait = {};
+  bool follows() const { return wait.has_value() && wait->follows; }
   bool operator==(const TimedFault&) const = default;
-  RAREGISTRY_FIELDS(at_us, fault)
+  RAREGISTRY_FIELDS(at_us, fault, wait)
 };
 
 struct FaultPlan {

@@ -76,6 +76,38 @@ struct ChangeRelease {
   RAREGISTRY_FIELDS(victim, old, held, down_us, release)
 };
 
+struct ChangeSettings {
+  static constexpr std::string_view kName = "ChangeSettings";
+  static constexpr FaultFacts kFacts{
+      Family::kOperator, kNoProfile, kNoTraits,
+      "ChangeSettings victim=n2 lease_only=yes length=1s",
+      "The node restarts with another `name_release`. One line for each node "
+      "makes a rolling restart."};
+  Victim victim;
+  bool lease_only = false;
+  int64_t down_us = 0;
+  std::string Words(const FaultWords& say) const {
+    return say.Down(
+        say.Who(victim) + " changes to " +
+        (lease_only ? "name_release = lease" : "the default name_release"));
+  }
+  bool operator==(const ChangeSettings&) const = default;
+  RAREGISTRY_FIELDS(victim, lease_only, down_us)
+};
+
+struct EndFaults {
+  static constexpr std::string_view kName = "EndFaults";
+  static constexpr FaultFacts kFacts{
+      Family::kOperator, kNoProfile, kAllOrNothing, "EndFaults",
+      "All faults end, and those that are due before the heal are withheld. "
+      "After `and`, it keeps later faults from repairing the damage."};
+  static std::string Words(const FaultWords& /*say*/) {
+    return "all faults end";
+  }
+  bool operator==(const EndFaults&) const = default;
+  RAREGISTRY_FIELDS()
+};
+
 // With WorldConfig::rejoin, and if the cluster can spare the copy, the node
 // restarts on an empty disk. With `image`, the disk has its directory from
 // before it enrolled. With `returns`, it is the disk that the node lost last.

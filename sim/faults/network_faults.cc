@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_join.h"
 #include "raft/base/check.h"
+#include "registry/conditions/condition_words.h"
 
 namespace raregistry::sim {
 namespace {
@@ -129,6 +130,14 @@ std::string Topology::Words(const FaultWords& say) const {
   return say.For(absl::StrJoin(clauses, "; ") +
                  (clauses.size() > 1 ? "; all" : "")) +
          say.Fate(block);
+}
+
+std::string_view ToString(MessageType type) {
+  static const auto* const kNames =
+      new std::vector(registry::AlternativeNames<raft::Message>());
+  const auto position = static_cast<size_t>(type);
+  return position < kNames->size() ? std::string_view((*kNames)[position])
+                                   : "?";
 }
 
 }  // namespace raregistry::sim

@@ -2,6 +2,8 @@
 #ifndef RAREGISTRY_SIM_FAULTS_NETWORK_FAULTS_H_
 #define RAREGISTRY_SIM_FAULTS_NETWORK_FAULTS_H_
 
+#include <cstdint>
+
 #include "sim/faults/fault_facts.h"
 #include "sim/world/random.h"
 
@@ -158,7 +160,6 @@ struct Topology {
 };
 
 // A node is cut off from `peer`, or else from all other nodes and all clients.
-// Seeds combine Topology and ClientCut instead.
 struct Isolate {
   static constexpr std::string_view kName = "Isolate";
   static constexpr FaultFacts kFacts{Family::kNetwork, kNetProfile,
@@ -302,6 +303,32 @@ struct NodeWeather {
   }
   bool operator==(const NodeWeather&) const = default;
   RAREGISTRY_FIELDS(victim, profile, length_us)
+};
+
+// The position of an alternative in raft::Message.
+enum class MessageType : uint8_t {};
+std::string_view ToString(MessageType type);
+
+struct Intercept {
+  static constexpr std::string_view kName = "Intercept";
+  static constexpr FaultFacts kFacts{
+      Family::kNetwork, kNetProfile, kNoTraits,
+      "Intercept type=Heartbeat from=leader to=follower length=1s",
+      "The Raft messages of one type that one node sends to another are held "
+      "back until the end, or lost. Other messages overtake them."};
+  MessageType type = {};
+  Victim from;
+  Victim to;
+  SimNetwork::Block block = SimNetwork::Block::kHold;
+  int64_t length_us = 0;
+  std::string Words(const FaultWords& say) const {
+    return say.For(
+        "each " + std::string(ToString(type)) + " from " + say.Who(from) +
+        " to " + say.Who(to) +
+        (block == SimNetwork::Block::kLose ? " is lost" : " is held back"));
+  }
+  bool operator==(const Intercept&) const = default;
+  RAREGISTRY_FIELDS(type, from, to, block, length_us)
 };
 
 }  // namespace raregistry::sim

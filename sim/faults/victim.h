@@ -13,6 +13,8 @@ namespace raregistry::sim {
 // A node by its number, or by the part that it plays when the fault happens
 // (then any node, if nobody plays it).
 struct Victim {
+  // The node at which a fault's condition has held; see BindThat.
+  static constexpr uint32_t kThat = 999;
   static constexpr uint32_t kLeader = 1000;
   // The node after the leader. kFollower + 1 is the node after that, and so on.
   static constexpr uint32_t kFollower = 1001;

@@ -157,7 +157,64 @@ void DrawAnyExtremes(const SeedOptions& options, bool largest_requests,
   }
 }
 
+// One client fills a registry with more than a page. It then keeps replacing
+// values, while the other clients list and watch that registry.
+void DrawLargeValues(Draws* draws, Scenario* scenario) {
+  constexpr uint64_t kKeys = 20;
+  constexpr int64_t kMost = registry::kValueBytesMax;
+  WorldConfig& config = scenario->config;
+  config.segment_bytes = 1 << 20;
+  config.watches = true;
+  const int64_t last_us = scenario->EndUs() * 85 / 100;
+  std::vector<TimedOperation> more;
+  for (uint64_t i = 0; i < 2 * kKeys; ++i) {
+    const std::string key = "large-" + std::to_string(i % kKeys);
+    const bool first = i < kKeys;
+    std::string value = std::to_string(i);
+    value.resize(first ? draws->Between(kMost * 3 / 4, kMost)
+                       : draws->LogUniform(4, kMost),
+                 '.');
+    const int64_t at_us =
+        draws->Between(last_us / 8, first ? last_us / 4 : last_us);
+    if (first) {
+      more.push_back({at_us, 0,
+                      registry::Operation(
+                          registry::Register{kUniqueRegistry, key, value})});
+      continue;
+    }
+    more.push_back({at_us, 0,
+                    registry::Operation(registry::UpdateValue{
+                        kUniqueRegistry, key, registry::SetValue{value}})});
+    if (i % 4 == 0) {
+      more.push_back(
+          {at_us, 1, registry::ReadOperation(registry::List{kUniqueRegistry})});
+    }
+  }
+  AddOperations(more, scenario);
+}
+
 }  // namespace
+
+void DrawMagnitudes(const SeedOptions& options, Scenario* scenario) {
+  WorldConfig& config = scenario->config;
+  Draws draws(options.seed, ShapeKey::kMagnitudes);
+  if (!draws.Chance(200'000) || options.standard || options.plan.has_value() ||
+      config.degraded_sync_us > 0 || config.distance.round_trip_us > 0) {
+    return;
+  }
+  // Tiny limits and heavy loads need the usual speed.
+  const bool has_room =
+      config.bounds.raft == raft::Limits() && !HasHeavyLoad(*scenario);
+  config.links.delay_us = draws.LogUniform(1, has_room ? 5'000 : 1'500);
+  config.links.jitter_us = draws.LogUniform(1, has_room ? 1'000 : 300);
+  config.disk.job_us = draws.LogUniform(1, 400);
+  if (!scenario->workloads.empty()) return;
+  config.call_deadline_us = draws.LogUniform(2'000, config.call_deadline_us);
+  if (config.bounds == Bounds() && scenario->plan.lingering.empty()) {
+    config.call_deadline_us = WorldConfig().call_deadline_us;
+    DrawLargeValues(&draws, scenario);
+  }
+}
 
 bool HasHeavyLoad(const Scenario& scenario) {
   return std::ranges::any_of(scenario.workloads, [](const WorkloadSpec& spec) {

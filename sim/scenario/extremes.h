@@ -13,6 +13,10 @@ void DrawExtremes(const SeedOptions& options, Scenario* scenario);
 void DrawExtremesWithLargestRequests(const SeedOptions& options,
                                      Scenario* scenario);
 
+// One seed in five draws its delays and its calls' deadline over several orders
+// of magnitude. Some also get values that fill several pages of the real size.
+void DrawMagnitudes(const SeedOptions& options, Scenario* scenario);
+
 // Whether some clients send hundreds of requests at once, or very large ones.
 bool HasHeavyLoad(const Scenario& scenario);
 

@@ -126,6 +126,7 @@ Scenario DrawNeighbors(const SeedOptions& options) {
   spec.Set("transfers", options.seed / 10 % 2 == 1 &&
                             scenario.config.nodes > 1 &&
                             options.profile != Profile::kHealthy);
+  spec.Set("intruder", draw(0, 1));
   return scenario;
 }
 

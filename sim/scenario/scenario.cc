@@ -5,6 +5,7 @@
 
 #include "raft/base/check.h"
 #include "registry/client/client_options.h"
+#include "sim/scenario/aims.h"
 #include "sim/scenario/coincidences.h"
 #include "sim/scenario/extremes.h"
 #include "sim/scenario/features.h"
@@ -256,6 +257,8 @@ Scenario DrawScenario(const SeedOptions& options) {
   DrawMixedReleases(options, HasCrashes(options.profile), &scenario);
   DrawExtremes(options, &scenario);
   DrawLateOperations(options, &scenario);
+  DrawMagnitudes(options, &scenario);
+  DrawAims(options, &scenario);
   return scenario;
 }
 

@@ -10,6 +10,7 @@
 #include "sim/scenario/scenario_text.h"
 #include "sim/scenario/spelling.h"
 #include "sim/scenario/time_text.h"
+#include "sim/scenario/trigger_text.h"
 #include "sim/scenario/workloads.h"
 
 namespace raregistry::sim {
@@ -58,7 +59,7 @@ std::string NoSuchClient(int64_t client, uint32_t clients) {
 template <typename F>
 std::string FirstReason(const Scenario& scenario, const F& why) {
   std::string reason;
-  for (const auto& [at_us, fault] : scenario.plan.faults) {
+  for (const auto& [at_us, fault, wait] : scenario.plan.faults) {
     if (reason.empty()) reason = why(fault, at_us);
   }
   for (const Fault& fault : scenario.plan.lingering) {
@@ -73,6 +74,7 @@ std::string FirstReason(const Scenario& scenario, const F& why) {
 }  // namespace
 
 std::string WhyNoSuchNode(Victim victim, uint32_t nodes) {
+  if (victim.node == Victim::kThat) return "";
   if (victim.node - (victim.is_role() ? Victim::kLeader : 0) < nodes) return "";
   return absl::StrCat("there is no ", VictimText(victim), " in a cluster of ",
                       nodes, "; `config nodes=N` sets the size");
@@ -128,8 +130,13 @@ std::string WhyInvalid(const Scenario& scenario, const Fault& fault,
     return "with degraded_sync_us, no fault may begin before " +
            TimeText(kDegradedFromUs);
   }
-  if (HasTrait<kNeedsOperator>(fault) && !at_us.has_value()) {
+  if ((HasTrait<kNeedsOperator>(fault) ||
+       std::holds_alternative<EndFaults>(fault)) &&
+      !at_us.has_value()) {
     return std::string(NameOf(fault)) + " needs an `at` line";
+  }
+  if (!at_us.has_value() && BindThat(fault, 0) != fault) {
+    return "`that` needs a `when`";
   }
   if (std::holds_alternative<Reconfigure>(fault) && VictimsOf(fault).empty()) {
     return "ChangeMembers needs `add`, `remove`, `learner` or `voter`";
@@ -198,6 +205,9 @@ absl::Status Validate(const Scenario& scenario) {
     why = FirstReason(scenario, [&scenario](const auto&... line) {
       return WhyInvalid(scenario, line...);
     });
+  }
+  for (size_t i = 0; why.empty() && i < scenario.plan.faults.size(); ++i) {
+    why = WhyInvalidWait(scenario, i);
   }
   if (why.empty()) why = WhyInvalidWorkloads(scenario);
   return why.empty() ? absl::OkStatus() : absl::InvalidArgumentError(why);

@@ -26,6 +26,9 @@ class Knobs {
     Fields(&scenario->config, Knob::Kind::kConfig);
     for (TimedFault& timed : scenario->plan.faults) {
       Time(&timed.at_us);
+      if (timed.wait.has_value()) {
+        Number<int64_t>(&timed.wait->after_us, 0, Knob::Kind::kStrength);
+      }
       std::visit([this](auto& fault) { Fault(&fault); }, timed.fault);
     }
     for (auto& lingering : scenario->plan.lingering) {
@@ -193,7 +196,7 @@ void SetNodes(Scenario* scenario, uint32_t nodes) {
     if (name == "side" || name == "members") {
       const uint32_t all = (uint32_t{1} << nodes) - 1;
       *number &= name == "side" ? all | all << Partition::kFirstRoleBit : all;
-    } else if (name == "node" && *number < Victim::kLeader) {
+    } else if (name == "node" && *number < Victim::kThat) {
       *number %= nodes;
     } else if (IsProcess(name)) {
       *number = *number < before ? *number % nodes : *number - before + nodes;

@@ -1,6 +1,7 @@
 // ParseScenario splits a file into statements, supplies what its author may
 // omit, and finds the line that keeps the scenario from running as written.
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 #include <variant>
@@ -17,6 +18,7 @@
 #include "sim/scenario/scenario_text.h"
 #include "sim/scenario/statement.h"
 #include "sim/scenario/time_text.h"
+#include "sim/scenario/trigger_text.h"
 #include "sim/scenario/workloads.h"
 
 namespace raregistry::sim {
@@ -26,6 +28,9 @@ namespace {
 constexpr int64_t kImpliedMarginUs = 1'000'000;
 // By this time, the nodes have started and elected a leader.
 constexpr int64_t kClusterReadyUs = 2'000'000;
+// A condition gets this long to hold, after the faults above its line have
+// ended.
+constexpr int64_t kImpliedWaitUs = 3'000'000;
 // Bounds the times that are not written down.
 constexpr int64_t kImpliedMaxUs = 3'600'000'000;
 // The search for the line behind an error reads the file once for each try.
@@ -39,6 +44,7 @@ struct Statement {
   std::vector<Word> words;
 
   bool is(std::string_view verb) const { return words[0].text == verb; }
+  bool waits() const { return is("when") || is("and"); }
 };
 
 struct Source {
@@ -66,11 +72,14 @@ size_t StatementEnd(std::string_view line) {
   return line.size();
 }
 
-// An expectation may have spaces around a comparison, as in `term >= 2`.
+// A condition may have spaces around a comparison, as in `term >= 2`.
 std::string JoinComparisons(std::string_view statement) {
   std::string text(statement);
-  if (!absl::StartsWithIgnoreCase(absl::StripLeadingAsciiWhitespace(text),
-                                  "expect")) {
+  if (std::ranges::none_of(std::array{"expect", "when", "and"},
+                           [&text](const char* verb) {
+                             return absl::StartsWithIgnoreCase(
+                                 absl::StripLeadingAsciiWhitespace(text), verb);
+                           })) {
     return text;
   }
   while (absl::StrReplaceAll({{" <", "<"},
@@ -98,7 +107,7 @@ void AddStatement(Statement statement, std::vector<Statement>* statements,
         return peers ? word.name == "peer"
                      : word.name == "victim" || word.name == "program";
       });
-  if (!(statement.is("at") || statement.is("then")) ||
+  if (!(statement.is("at") || statement.is("then") || statement.waits()) ||
       list == statement.words.end()) {
     return add();
   }
@@ -108,9 +117,16 @@ void AddStatement(Statement statement, std::vector<Statement>* statements,
   std::stable_partition(
       names.begin(), names.end(),
       [](const std::string& name) { return name != "leader"; });
+  const ptrdiff_t from_end = statement.words.end() - list;
   for (const std::string& name : names) {
-    list->text = name;
+    std::vector<Word>& words = statement.words;
+    (words.end() - from_end)->text = name;
     add();
+    const auto fault = static_cast<ptrdiff_t>(FindFaultName(words));
+    if (!statement.waits() || std::ssize(words) - fault < from_end) continue;
+    // The others begin at the same moment as the first.
+    words.erase(words.begin() + 1, words.begin() + fault);
+    words[0].text = "and";
   }
 }
 
@@ -154,6 +170,11 @@ void Classify(Source* source) {
                          one.words.size() > 1 && HasTimeUnit(one.words[1].text);
   }
   source->generated = ordered && healed && !source->has_units;
+  source->has_units |=
+      !source->generated &&
+      std::ranges::any_of(source->statements, [](const Statement& one) {
+        return one.waits() || one.is("random");
+      });
 }
 
 // Returns when the fault is over, or a time beyond kImpliedMaxUs.
@@ -213,7 +234,8 @@ class ScenarioBuilder {
         lingers_with_unit_ |=
             one.is("then") && (word.name == "length" || word.name == "down");
       }
-      if (one.is("at")) fault_lines_.push_back(one.line);
+      if (one.is("random")) random_lines_.push_back(one.line);
+      if (one.is("at") || one.waits()) fault_lines_.push_back(one.line);
       if (one.is("then")) lingering_lines_.push_back(one.line);
       if (one.is("op")) operation_lines_.push_back(one.line);
       outcome_lines_.resize(reading_.file.outcomes.size(), one.line);
@@ -226,19 +248,36 @@ class ScenarioBuilder {
     // A scenario with workloads cannot heal at 0.
     if (!scenario_.workloads.empty() || reading_.names) plan_.heal_at_us = 1;
     if (lingers_with_unit_) plan_.heal_at_us = kClusterReadyUs;
+    int64_t begin_us = 0;  // of the previous fault
+    int64_t all_end_us = 0;
     for (size_t i = 0; i < plan_.faults.size(); ++i) {
-      if (HasTrait<kMayFollowHeal>(plan_.faults[i].fault)) continue;
-      const int64_t end_us = FaultEndUs(plan_.faults[i], config.nodes);
+      const TimedFault& timed = plan_.faults[i];
+      if (HasTrait<kMayFollowHeal>(timed.fault)) continue;
+      if (!timed.follows()) begin_us = timed.at_us;
+      begin_us = std::clamp<int64_t>(begin_us, 0, kImpliedMaxUs + 1);
+      if (timed.wait.has_value()) {
+        if (!timed.wait->condition.empty()) {
+          begin_us = std::max(begin_us, all_end_us) + kImpliedWaitUs;
+        }
+        begin_us += std::clamp<int64_t>(timed.wait->after_us, 0, kImpliedMaxUs);
+      }
+      const int64_t end_us = FaultEndUs({begin_us, timed.fault}, config.nodes);
+      all_end_us = std::max(all_end_us, end_us);
       if (end_us > kImpliedMaxUs) {
         return {"the fault ends after more than an hour; add a `heal` line",
                 fault_lines_[i]};
       }
       int64_t heal_us = end_us + kImpliedMarginUs;
-      if (has_length_ && end_us <= config.length_us &&
-          plan_.faults[i].at_us < config.length_us) {
+      if (has_length_ && (end_us <= config.length_us || timed.wait) &&
+          timed.at_us < config.length_us) {
         heal_us = std::min(heal_us, config.length_us);
       }
       plan_.heal_at_us = std::max(plan_.heal_at_us, heal_us);
+    }
+    for (const RandomFaults& random : reading_.file.random) {
+      plan_.heal_at_us = std::max(
+          plan_.heal_at_us,
+          ImpliedHealUs(random, has_length_ ? config.length_us : INT64_MAX));
     }
     return {};
   }
@@ -289,7 +328,7 @@ class ScenarioBuilder {
     if (scenario_.workloads.empty()) return;
     include(plan_.lingering.empty() ? plan_.heal_at_us
                                     : scenario_.ProgressDueUs());
-    for (const auto& [at_us, fault] : plan_.faults) {
+    for (const auto& [at_us, fault, wait] : plan_.faults) {
       if (const auto* loss = std::get_if<LoseCluster>(&fault)) {
         include(at_us + 1);
         include(plan_.heal_at_us + RecoveryUs(loss->way_back));
@@ -306,6 +345,8 @@ class ScenarioBuilder {
                line};
     };
     for (size_t i = 0; i < plan_.faults.size(); ++i) {
+      if (first.why.empty())
+        first = {WhyInvalidWait(scenario_, i), fault_lines_[i]};
       check(fault_lines_[i], plan_.faults[i].fault, plan_.faults[i].at_us);
     }
     for (size_t i = 0; i < plan_.lingering.size(); ++i) {
@@ -313,6 +354,11 @@ class ScenarioBuilder {
     }
     for (size_t i = 0; i < operation_lines_.size(); ++i) {
       check(operation_lines_[i], scenario_.operations[i]);
+    }
+    for (size_t i = 0; as_written && i < random_lines_.size(); ++i) {
+      if (!first.why.empty()) break;
+      first = {WhyNoRandomFaults(scenario_, reading_.file.random[i]),
+               random_lines_[i]};
     }
     for (size_t i = 0; as_written && i < outcome_lines_.size(); ++i) {
       if (!first.why.empty()) break;
@@ -353,6 +399,7 @@ class ScenarioBuilder {
   bool has_length_ = false;
   bool lingers_with_unit_ = false;  // which release 1.5 did not accept
   std::vector<size_t> fault_lines_;
+  std::vector<size_t> random_lines_;
   std::vector<size_t> lingering_lines_;
   std::vector<size_t> operation_lines_;
   std::vector<size_t> outcome_lines_;

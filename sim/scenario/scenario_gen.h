@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "sim/scenario/fault_maker.h"
 #include "sim/scenario/scenario.h"
 // After gtest.h, which it needs.
 #include "rapidcheck.h"
@@ -31,9 +32,6 @@ rc::Gen<T> AnyBetween(T low, T high) {
                         rc::gen::map(AnyBetween<T>(middle, high - 1),
                                      [](T below) -> T { return below + 1; }));
 }
-
-// One fault of each kind that AnyScenario generates for this profile.
-std::vector<Fault> GeneratedFaultKinds(Profile profile);
 
 // Four simulated seconds, healed after two. Every type of fault is in kAll by
 // itself; the narrower profiles name theirs.

@@ -22,6 +22,7 @@
 #include "sim/scenario/spelling.h"
 #include "sim/scenario/statement.h"
 #include "sim/scenario/time_text.h"
+#include "sim/scenario/trigger_text.h"
 #include "sim/scenario/workload_text.h"
 #include "sim/scenario/workloads.h"
 
@@ -48,6 +49,12 @@ constexpr std::array kStrangeDisks = {
     StrangeDisk::kOtherNode, StrangeDisk::kBlankVoter};
 constexpr std::array kRegistryKinds = {registry::RegistryKind::kUnique,
                                        registry::RegistryKind::kDuplicate};
+constexpr auto kMessageTypes = [] {
+  std::array<MessageType, std::variant_size_v<raft::Message>> types = {};
+  for (size_t i = 0; i < types.size(); ++i)
+    types[i] = static_cast<MessageType>(i);
+  return types;
+}();
 
 }  // namespace
 
@@ -58,6 +65,8 @@ struct WordForm<OperationClass>
     : EnumForm<OperationClass, kOperationClassList> {};
 template <>
 struct WordForm<raft::Release> : EnumForm<raft::Release, raft::kReleases> {};
+template <>
+struct WordForm<MessageType> : EnumForm<MessageType, kMessageTypes> {};
 template <>
 struct WordForm<DamageKind> : EnumForm<DamageKind, kDamageKinds> {};
 template <>
@@ -247,8 +256,9 @@ std::string ToText(const Scenario& scenario) {
   for (const std::string& rule : disabled_rules) {
     text += "disable " + rule + "\n";
   }
-  for (const auto& [at_us, fault] : faults) {
-    text += "at " + time(at_us) + " " + ToText(fault, config.nodes) + "\n";
+  for (const TimedFault& one : faults) {
+    text += one.wait.has_value() ? TriggerText(one) : "at " + time(one.at_us);
+    text += " " + ToText(one.fault, config.nodes) + "\n";
   }
   text += "heal " + time(heal_at_us) + "\n";
   for (const Fault& fault : lingering) {
@@ -262,6 +272,7 @@ std::string ToText(const Scenario& scenario) {
 
 std::string ToText(const ScenarioFile& file) {
   std::string text = ToText(file.scenario);
+  for (const RandomFaults& random : file.random) text += ToText(random) + "\n";
   for (const Expectation& outcome : file.outcomes) {
     text += "expect " + ToText(outcome) + "\n";
   }
@@ -358,6 +369,17 @@ absl::Status ReadFault(Line* line, const Reading& reading, Fault* fault) {
                                         "`");
     }
   }
+  return status;
+}
+
+absl::Status ReadWaitingFault(std::vector<Word> words, Reading* reading) {
+  std::vector<TimedFault>& faults = reading->file.scenario.plan.faults;
+  TimedFault timed;
+  absl::Status status =
+      ReadWait(&words, faults.empty() ? nullptr : &faults.back(), &timed);
+  Line line(std::move(words));
+  if (status.ok()) status = ReadFault(&line, *reading, &timed.fault);
+  faults.push_back(std::move(timed));
   return status;
 }
 
@@ -459,6 +481,10 @@ absl::Status ReadStatement(const std::vector<Word>& words, Reading* reading) {
     return status.ok() ? ReadFault(&line, *reading, &plan.faults.back().fault)
                        : status;
   }
+  if (verb == "when" || verb == "and") return ReadWaitingFault(words, reading);
+  if (verb == "random") {
+    return ReadRandomFaults(line.Rest(), &reading->file.random.emplace_back());
+  }
   if (verb == "heal") {
     status = line.Time(&plan.heal_at_us);
     return status.ok() ? line.End() : status;
@@ -482,7 +508,8 @@ absl::Status ReadStatement(const std::vector<Word>& words, Reading* reading) {
   if (verb == "disable") return ReadDisabledRule(&line, &scenario);
   if (verb == "expect") return ReadExpectation(&line, reading);
   return absl::InvalidArgumentError(
-      "a line begins with seed, config, at, heal, then, op, workload, steps, "
+      "a line begins with seed, config, at, when, and, random, heal, then, op, "
+      "workload, steps, "
       "disable or expect, not " +
       Quoted(JoinWords({words.front()})));
 }
@@ -492,6 +519,14 @@ void SortByTime(Scenario* scenario) {
     return a.at_us < b.at_us;
   };
   std::vector<TimedFault>& faults = scenario->plan.faults;
+  // A chain stays together, and survives the removal of its first fault.
+  if (!faults.empty() && faults[0].follows()) {
+    faults[0].wait->follows = false;
+    if (faults[0].wait->condition.empty()) faults[0].wait.reset();
+  }
+  for (size_t i = 1; i < faults.size(); ++i) {
+    if (faults[i].follows()) faults[i].at_us = faults[i - 1].at_us;
+  }
   std::stable_sort(faults.begin(), faults.end(), earlier);
   std::vector<TimedOperation>& operations = scenario->operations;
   std::stable_sort(operations.begin(), operations.end(), earlier);

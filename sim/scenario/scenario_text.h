@@ -11,6 +11,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "sim/scenario/expectation.h"
+#include "sim/scenario/random_faults.h"
 #include "sim/scenario/scenario.h"
 
 namespace raregistry::sim {
@@ -30,6 +31,7 @@ struct ScenarioFile {
   Scenario scenario;
   std::optional<Verdict> expect;
   std::vector<Expectation> outcomes = {};
+  std::vector<RandomFaults> random = {};  // see AddRandomFaults
   bool operator==(const ScenarioFile&) const = default;
 };
 

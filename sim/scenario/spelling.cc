@@ -77,9 +77,14 @@ absl::Status ExpandList(Word* word, uint32_t nodes, std::vector<Word>* fields) {
   const std::string expected =
       is_side ? "a list without spaces, such as n1,n3 or leader,follower"
               : "a list of numbered nodes without spaces, such as n1,n3";
-  const auto listed = ParseNodes(*word, word->text, ',', nodes, expected);
+  auto listed = ParseNodes(*word, word->text, ',', nodes, expected);
   if (!listed.ok()) return listed.status();
+  // The mask has no bit for `that`, so it must become `with`.
+  const auto that = std::ranges::find(*listed, Victim{Victim::kThat});
+  const bool has_that = that != listed->end();
+  if (has_that) std::iter_swap(that, listed->begin());
   const bool adds_with = is_side && FindField(*fields, "with") == nullptr;
+  if (has_that && !adds_with) return Expected(*word, expected);
   uint32_t mask = 0;
   for (const Victim& victim : *listed) {
     if (victim.is_role() && !is_side) return Expected(*word, expected);
@@ -107,7 +112,10 @@ absl::Status ExpandCuts(Word* word, uint32_t nodes, std::vector<Word>* fields) {
     if (ends->size() != 2) return Expected(*word, expected);
     uint32_t bit = 0;
     for (const Victim& end : *ends) {
-      if (end.is_role() != first.is_role()) return Expected(*word, expected);
+      if (end.is_role() != first.is_role() || end.node == Victim::kThat ||
+          first.node == Victim::kThat) {
+        return Expected(*word, expected);
+      }
       const uint32_t position = (end.node + nodes - first.node) % nodes;
       if (position >= kTopologyPositions) {
         return Expected(*word, "links among the first eight nodes");
@@ -129,7 +137,7 @@ absl::Status ExpandProcess(Word* word, uint32_t nodes) {
     return absl::OkStatus();
   }
   const std::optional<Victim> victim = ParseVictim(word->text);
-  if (!victim.has_value() || victim->is_role()) {
+  if (!victim.has_value() || victim->node >= Victim::kThat) {
     return Expected(*word, "a numbered node (n1) or a client (client0)");
   }
   const std::string why = WhyNoSuchNode(*victim, nodes);
@@ -163,7 +171,7 @@ std::string CutsText(uint64_t cuts, Victim first, uint32_t nodes) {
     const uint32_t from = bit / kTopologyPositions;
     const uint32_t to = bit % kTopologyPositions;
     if ((cuts & 1) == 0) continue;
-    if (std::max(from, to) >= nodes) return "";
+    if (std::max(from, to) >= nodes || first.node == Victim::kThat) return "";
     links.push_back(name(from) + ">" + name(to));
   }
   return absl::StrJoin(links, ",");
@@ -172,6 +180,7 @@ std::string CutsText(uint64_t cuts, Victim first, uint32_t nodes) {
 }  // namespace
 
 std::string VictimText(Victim victim) {
+  if (victim.node == Victim::kThat) return "that";
   if (victim.node == Victim::kLeader) return "leader";
   if (victim.node == Victim::kFollower) return "follower";
   return victim.is_role()
@@ -180,6 +189,7 @@ std::string VictimText(Victim victim) {
 }
 
 std::optional<Victim> ParseVictim(std::string_view text) {
+  if (text == "that") return Victim{Victim::kThat};
   if (text == "leader") return Victim{Victim::kLeader};
   if (text == "follower") return Victim{Victim::kFollower};
   for (const auto& [prefix, first] :
@@ -188,7 +198,7 @@ std::optional<Victim> ParseVictim(std::string_view text) {
     uint32_t number = 0;
     if (text.starts_with(prefix) &&
         ReadWord(text.substr(prefix.size()), &number) && number > 0 &&
-        number <= Victim::kLeader) {
+        number <= Victim::kLeader && first + number - 1 != Victim::kThat) {
       return Victim{first + number - 1};
     }
   }
@@ -303,8 +313,9 @@ std::optional<raft::Release> RemoveFormerLimits(std::vector<Word>* fields) {
 }
 
 bool IsEssentialField(std::string_view name) {
-  return IsOneOf(name, {"victim", "side", "members", "cuts", "from", "to",
-                        "first", "second", "cut_us", "up_us", "length_us"});
+  return IsOneOf(name,
+                 {"victim", "side", "members", "cuts", "from", "to", "first",
+                  "second", "cut_us", "up_us", "length_us", "type"});
 }
 
 void MakeUnitsReadable(std::vector<Word>* fields) {

@@ -5,6 +5,7 @@
 #include <variant>
 
 #include "raft/base/check.h"
+#include "sim/scenario/aims.h"
 #include "sim/scenario/extremes.h"
 #include "sim/scenario/features.h"
 #include "sim/scenario/incidents.h"
@@ -244,12 +245,12 @@ Scenario DrawRejoin(const SeedOptions& given) {
 
 // Half of the restarts take down the proxies of several programs and of a node
 // together, as the sidecar of one machine or an update of a whole mesh does.
-void AddProxyRestarts(Draws* draws, Scenario* scenario) {
+void AddProxyRestarts(int64_t from_us, Draws* draws, Scenario* scenario) {
   const int64_t heal_us = scenario->plan.heal_at_us;
   const uint32_t nodes = scenario->config.nodes;
   const uint32_t clients = SpareProcess(*scenario) - nodes;
   for (int64_t left = draws->Between(3, 8); left > 0; --left) {
-    const int64_t at_us = draws->Between(heal_us / 8, heal_us - 1);
+    const int64_t at_us = draws->Between(from_us, heal_us - 1);
     const int64_t length_us =
         draws->Between(1, draws->Chance(500'000) ? 20'000 : heal_us / 3);
     const bool mesh = draws->Chance(500'000);
@@ -266,6 +267,23 @@ void AddProxyRestarts(Draws* draws, Scenario* scenario) {
       AddFault(at_us, ProxyRestart{client, spared, length_us}, scenario);
     }
   }
+}
+
+// The operator turns `name_release = lease` on. Returns when all nodes have it.
+int64_t AddRollingChange(Draws draws, Scenario* scenario) {
+  const int64_t step_us =
+      scenario->plan.heal_at_us / 2 / (scenario->config.nodes + 1);
+  const uint64_t first = draws.Below(scenario->config.nodes);
+  scenario->config.lease_only = false;
+  int64_t at_us = step_us;
+  for (uint32_t i = 0; i < scenario->config.nodes; ++i) {
+    at_us += step_us;
+    const Victim node{
+        static_cast<uint32_t>((first + i) % scenario->config.nodes)};
+    AddFault(at_us, ChangeSettings{node, true, draws.LogUniform(1, step_us)},
+             scenario);
+  }
+  return at_us + 1;
 }
 
 // The seeds take turns among C++ programs, HTTP clients and actor hosts.
@@ -286,7 +304,14 @@ Scenario DrawProxies(const SeedOptions& options) {
           .actors = options.seed % 3 == 2},
          &scenario);
   if (http) scenario.workloads.back().Set("proxy", 1);
-  if (options.profile != Profile::kHealthy) AddProxyRestarts(&draws, &scenario);
+  if (options.profile == Profile::kHealthy) return scenario;
+  int64_t from_us = scenario.plan.heal_at_us / 8;
+  // The simulated HTTP front ends keep their first settings.
+  if (Draws rolling(options.seed, ShapeKey::kRollingChange);
+      !http && HasCrashes(options.profile) && rolling.Chance(400'000)) {
+    from_us = AddRollingChange(rolling, &scenario);
+  }
+  AddProxyRestarts(from_us, &draws, &scenario);
   return scenario;
 }
 
@@ -323,8 +348,10 @@ void DrawCalm(const SeedOptions& options, Scenario* scenario) {
 std::vector<WorldKind> MakeWorldKinds() {
   using enum Profile;
   using Additions = std::vector<WorldKind::Addition>;
-  const Additions usual = {DrawFeaturesOfWorkloads, DrawExtremes, DrawCalm};
-  const Additions cleared = {ClearIfHealthy, usual[0], usual[1], usual[2]};
+  const Additions usual = {DrawFeaturesOfWorkloads, DrawExtremes, DrawCalm,
+                           DrawMagnitudes, DrawAims};
+  Additions cleared = usual;
+  cleared.insert(cleared.begin(), ClearIfHealthy);
   // These profiles depend on the clients of the cluster world.
   const std::vector scripted = {kQuiet, kLeases, kCorners, kAccounts,
                                 kDegraded};
@@ -370,7 +397,8 @@ std::vector<WorldKind> MakeWorldKinds() {
       {.name = kMixedWorld,
        .base = [](const SeedOptions& options) { return DrawMixed(options); },
        .then = {ClearIfHealthy, DrawFeaturesOfWorkloads, DrawOldReleases,
-                DrawExtremesWithLargestRequests, DrawCalm},
+                DrawExtremesWithLargestRequests, DrawCalm, DrawMagnitudes,
+                DrawAims},
        .without = {kQuiet, kLeases, kCorners, kAccounts},
        .required_rules =
            {{kAll,

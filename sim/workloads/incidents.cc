@@ -71,7 +71,7 @@ std::optional<Instant> FirstCauseOf(const Scenario& scenario,
                                     const WorkloadSpec& spec) {
   int64_t first_us = INT64_MAX;
   if (HasCauseInPrograms(spec)) first_us = kMillisecond * spec.Get("from_ms");
-  for (const auto& [at_us, fault] : scenario.plan.faults) {
+  for (const auto& [at_us, fault, wait] : scenario.plan.faults) {
     if (!IsRoutine(fault)) first_us = std::min(first_us, at_us);
   }
   if (first_us >= scenario.plan.heal_at_us) return std::nullopt;

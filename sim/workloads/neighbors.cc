@@ -20,6 +20,7 @@
 #include "sim/clients/program_workload.h"
 #include "sim/clients/request_program.h"
 #include "sim/scenario/accounts.h"
+#include "sim/workloads/neighbors/intruder.h"
 #include "sim/workloads/neighbors/loading_neighbor.h"
 #include "sim/workloads/neighbors/rolling_deploy.h"
 #include "sim/workloads/neighbors/shared_host.h"
@@ -84,6 +85,10 @@ class NeighborsWorkload : public ProgramWorkload {
                              .bytes = spec.Get("bytes"),
                              .subscriptions = spec.Get("subscriptions"),
                              .timeout = raft::Millis(spec.Get("timeout_ms"))}));
+    }
+    if (spec.Has("intruder")) {
+      host->Add(next, std::make_unique<Intruder>(host, next, modest_->process(),
+                                                 &intrudes_));
     }
   }
 
@@ -235,6 +240,7 @@ class NeighborsWorkload : public ProgramWorkload {
 
   // The cluster takes the secret of `admin` from its leader's configuration.
   void Administer() {
+    intrudes_ |= modest_->has_names();
     deploy_.Advance(greedy_.front()->elapsed_us());
     const std::optional<uint32_t> leader = host_->cluster->leader();
     if (!leader.has_value() || !administrator_->idle()) return;
@@ -283,6 +289,9 @@ class NeighborsWorkload : public ProgramWorkload {
                     }) == 3;
     if (has_accounts_) return;
     call(registry::CreateRegistry{kSharedNames});
+    if (spec_.Has("intruder")) {
+      create(kIntruderAccount, {{Right::kWrite, kSharedNames, "intruder/"}});
+    }
     create(kHostAccount, {{Right::kWrite, kSharedType},
                           {Right::kWrite, kSharedHosts},
                           {Right::kRead, kSharedNames}});
@@ -304,6 +313,7 @@ class NeighborsWorkload : public ProgramWorkload {
   bool revokes_;  // the greedy account has yet to lose its permissions
   bool has_accounts_ = false;
   bool transferred_ = false;
+  bool intrudes_ = false;  // The modest program has opened its sessions.
   std::string secret_;  // of the administrator
   RequestProgram* administrator_ = nullptr;
   RollingDeploy deploy_;
@@ -346,7 +356,8 @@ std::string WhyInvalidNeighbors(const Scenario& scenario,
 
 uint32_t ProcessesOfNeighbors(const Scenario& /*scenario*/,
                               const WorkloadSpec& spec) {
-  return 2 + HostsOfNeighbors(spec) + spec.Get("processes");
+  return 2 + HostsOfNeighbors(spec) + spec.Get("processes") +
+         spec.Get("intruder");
 }
 
 // Rates are per second.
@@ -386,6 +397,7 @@ const bool kNeighborsWorkload = RegisterWorkload(
                 {"modest_keys", 1, 100},
                 {"modest_timeout_ms", 5'000, 10'000},
                 {"modest_delay_ms", 0, 10'000},  // until its first request
+                {"intruder"},                    // see neighbors/intruder.h
                 {"same_method"},                 // as the greedy program
             },
         .registries = {kSharedType, kSharedHosts, kSharedNames},

@@ -8,6 +8,7 @@
 #ifndef RAREGISTRY_SIM_WORLD_RANDOM_H_
 #define RAREGISTRY_SIM_WORLD_RANDOM_H_
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstdint>
@@ -93,6 +94,8 @@ enum class ShapeKey : uint8_t {
   kAims = 88,
   kRollingChange = 89,
   kScriptMembers = 90,
+  kRandomFaults = 91,
+  kMagnitudes = 92,
 };
 
 // The draws of one purpose. Cheap to make: make one where it is needed, keyed
@@ -123,6 +126,12 @@ class Draws {
   }
   // True in `per_million` of a million cases. Always takes one draw.
   bool Chance(uint32_t per_million) { return Below(1'000'000) < per_million; }
+
+  // In [low, high], with a logarithm that is about uniform. Requires low > 0.
+  int64_t LogUniform(int64_t low, int64_t high) {
+    const int64_t top = high >> Below(std::bit_width(uint64_t(high / low)));
+    return Between(std::max(low, top / 2), top);
+  }
 
   // The limit, one of its two neighbors, or a number from 1 to the limit whose
   // logarithm is about uniform. Requires limit > 1.

@@ -264,6 +264,7 @@ bool SimNetwork::FrameMeetsFault(uint32_t connection, int side,
   const LinkProfile& profile = link.profile;
   ++link.frames;
   if (sender.sent == 1) return false;  // a Hello opens the connection
+  if (!filters_.empty() && IsFiltered(connection, side, frame)) return true;
   if ((profile.drop | profile.duplicate | profile.reorder | profile.corrupt) ==
       0) {
     return false;

@@ -173,6 +173,11 @@ class SimNetwork {
   // Blocks of one direction add up: each needs its own Unblock.
   void AddBlock(Process from, Process to, Block block);
   void RemoveBlock(Process from, Process to, Block block);
+  // Holds back or loses the Raft messages that are sent from now on, and whose
+  // position in raft::Message is `type`. Returns the number of the filter.
+  size_t AddFilter(Process from, Process to, size_t type, Block block);
+  // Sends what the filter has held. Returns how many messages it has caught.
+  uint64_t RemoveFilter(size_t number);
   // Dials are refused while the sum of the changes is positive.
   void ChangeRefusals(Process from, Process to, int change);
   bool Blocked(Process from, Process to) const;
@@ -257,6 +262,14 @@ class SimNetwork {
     int refusals = 0;
     std::vector<uint32_t> held;  // flights, in order of arrival
   };
+  struct Filter {
+    Process from = 0;
+    Process to = 0;
+    size_t type = 0;
+    Block block = Block::kHold;
+    uint64_t caught = 0;
+    std::vector<Flight> held = {};
+  };
   struct ProcessState {
     bool up = false;
     bool machine_on = true;
@@ -286,6 +299,7 @@ class SimNetwork {
   void SendFrames(uint32_t connection, int side, std::string bytes);
   bool FrameMeetsFault(uint32_t connection, int side, std::string_view frame,
                        bool* corrupt);
+  bool IsFiltered(uint32_t connection, int side, std::string_view frame);
   void Corrupt(uint64_t salt, std::string* bytes, size_t begin);
   // `extra_us` delays this one alone; others may overtake it.
   void Launch(Flight flight, int64_t extra_us = 0);
@@ -322,6 +336,8 @@ class SimNetwork {
   std::vector<Connection> connections_;
   std::vector<Flight> flights_;
   std::vector<uint32_t> free_flights_;
+  std::map<size_t, Filter> filters_;
+  size_t last_filter_ = 0;
   NetworkEffects effects_;
   Instant last_duplicate_;
 };

@@ -2,6 +2,9 @@
 #include <algorithm>
 
 #include "raft/base/check.h"
+#include "raft/base/little_endian.h"
+#include "raft/wire/codec.h"
+#include "raft/wire/frame.h"
 #include "sim/world/random.h"
 #include "sim/world/sim_network.h"
 
@@ -142,6 +145,51 @@ void SimNetwork::RemoveBlock(Process from, Process to, Block block) {
   CHECK_GT(count, 0);
   --count;
   if (link.holds + link.losses == 0) ReleaseHeld(&link);
+}
+
+size_t SimNetwork::AddFilter(Process from, Process to, size_t type,
+                             Block block) {
+  filters_[++last_filter_] = {from, to, type, block};
+  return last_filter_;
+}
+
+uint64_t SimNetwork::RemoveFilter(size_t number) {
+  Filter filter = std::move(filters_.extract(number).mapped());
+  for (Flight& flight : filter.held) {
+    Side& sender = connections_[flight.connection].sides[flight.from_side];
+    sender.queued_bytes += flight.bytes.size();
+    // Another filter may want it too.
+    if (!IsFiltered(flight.connection, flight.from_side, flight.bytes)) {
+      Launch(std::move(flight));
+    }
+  }
+  return filter.caught;
+}
+
+bool SimNetwork::IsFiltered(uint32_t connection, int side,
+                            std::string_view frame) {
+  Side& sender = connections_[connection].sides[side];
+  raft::Message message;
+  if (raft::little_endian::Get<uint16_t>(frame, 8) !=
+          static_cast<uint16_t>(raft::FrameType::kPeer) ||
+      !raft::DecodeMessage(frame.substr(raft::kFrameHeaderBytes), &message)) {
+    return false;
+  }
+  for (auto& [number, filter] : filters_) {
+    if (filter.from != sender.process || filter.type != message.index() ||
+        filter.to != From(connections_[connection], 1 - side)) {
+      continue;
+    }
+    ++filter.caught;
+    sender.queued_bytes -= std::min(sender.queued_bytes, frame.size());
+    if (filter.block == Block::kLose) return true;
+    filter.held.push_back({.connection = connection,
+                           .from_side = static_cast<uint8_t>(side),
+                           .number = sender.sent,
+                           .bytes = std::string(frame)});
+    return true;
+  }
+  return false;
 }
 
 void SimNetwork::ChangeRefusals(Process from, Process to, int change) {

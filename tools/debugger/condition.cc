@@ -3,91 +3,70 @@
 #include <algorithm>
 #include <array>
 #include <cstring>
-#include <functional>
 #include <limits>
 #include <set>
+#include <span>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "tools/common/args.h"
 
 namespace raregistry::tools {
 namespace {
 
-enum class Takes : uint8_t { kNothing, kText, kNumber, kTime };
-struct Word {
-  const char* name;
-  Takes takes;
-  const char* help;
-};
-constexpr std::array<Word, 19> kWords = {{
-    {"member", Takes::kText, "the turn belongs to this member: member=n2"},
-    {"role", Takes::kText,
-     "the member is a leader, follower, candidate or pre-candidate: "
-     "role=leader"},
-    {"term", Takes::kNumber, "the member's term: term>=2"},
-    {"commit", Takes::kNumber, "the member's commit index: commit>=100"},
-    {"applied", Takes::kNumber, "the member's applied index: applied<=100"},
-    {"voters", Takes::kNumber,
-     "the number of voters in the member's newest membership: voters=4"},
-    {"election", Takes::kNothing,
-     "the member starts a new term as a candidate; a pre-vote does not count"},
-    {"installed", Takes::kNothing,
-     "the member installs a snapshot that it has received"},
-    {"entry", Takes::kNumber, "the member applies this entry: entry=15"},
-    {"key", Takes::kText, "the turn involves this name: key=services/db"},
-    {"session", Takes::kNumber,
-     "this session sends a request (reads have no session): session=17"},
-    {"answer", Takes::kText,
-     "a call that matches key= and session= gets this result: answer=ok"},
-    {"disk", Takes::kTime, "a disk write took this long: disk>=100ms"},
-    {"paused", Takes::kTime,
-     "the member did not run for this long: paused>=500ms"},
-    {"sync_failed", Takes::kNothing,
-     "the Raft log cannot be written, because the disk is full"},
-    {"no_majority", Takes::kNothing,
-     "no majority of the members is connected, or elections have failed for "
-     "1 s"},
-    {"undelivered", Takes::kNothing,
-     "the member sends a message that is known to be lost"},
-    {"gone", Takes::kNothing,
-     "a name is released; key= chooses the name, and session= its holder"},
-    {"differs", Takes::kNothing, "the turn differs from the recording"},
-}};
+using registry::ConditionWord;
+using Compare = registry::ConditionPart::Compare;
+using Takes = ConditionWord::Takes;
+constexpr auto kInOneTurn = ConditionWord::Kind::kEvent;
 
-const Word* Find(std::string_view name) {
-  const auto found = std::ranges::find_if(
-      kWords, [&](const Word& word) { return word.name == name; });
-  return found == kWords.end() ? nullptr : &*found;
+std::vector<std::string> ErrorNames() {
+  std::vector<std::string> names;
+  for (int error = 0; error <= static_cast<int>(registry::Error::kConflict);
+       ++error) {
+    names.emplace_back(ToString(static_cast<registry::Error>(error)));
+  }
+  return names;
 }
 
-// Words that are one of a few: what cannot be is no condition that never holds.
-absl::Status CheckValue(const std::string& word, const std::string& value) {
-  std::vector<std::string> known;
-  if (word == "role") {
-    for (const raft::Role role :
-         {raft::Role::kFollower, raft::Role::kPreCandidate,
-          raft::Role::kCandidate, raft::Role::kLeader}) {
-      known.emplace_back(ToString(role));
-    }
-  } else if (word == "answer") {
-    for (int error = 0; error <= static_cast<int>(registry::Error::kConflict);
-         ++error) {
-      known.emplace_back(ToString(static_cast<registry::Error>(error)));
-    }
-  } else if (word == "member") {
-    if (value == "leader" || value.starts_with("follower")) {
-      return absl::InvalidArgumentError(
-          "member needs a node such as n2; for a role, write role=leader");
-    }
-    return ParseNode(value).status();
-  }
-  if (known.empty() || std::ranges::find(known, value) != known.end()) {
-    return absl::OkStatus();
-  }
-  return absl::InvalidArgumentError(absl::StrCat(
-      word, " is one of ", absl::StrJoin(known, ", "), Hint("", value, known)));
+// These need the text of a turn, earlier turns, or other members.
+constexpr auto kTurnWords = std::to_array<ConditionWord>({
+    {"key", Takes::kText, kInOneTurn,
+     "the turn involves this name: key=services/db"},
+    {"session", Takes::kNumber, kInOneTurn,
+     "this session sends a request (reads have no session): session=17"},
+    {"answer", Takes::kText, kInOneTurn,
+     "a call that matches key= and session= gets this result: answer=ok",
+     nullptr, ErrorNames},
+    {"disk", Takes::kTime, kInOneTurn,
+     "a disk write took this long: disk>=100ms"},
+    {"paused", Takes::kTime, kInOneTurn,
+     "the member did not run for this long: paused>=500ms"},
+    {"no_majority", Takes::kNothing, ConditionWord::Kind::kState,
+     "no majority of the members is connected, or elections have failed for "
+     "1 s"},
+    {"undelivered", Takes::kNothing, kInOneTurn,
+     "the member sends a message that is known to be lost"},
+    {"gone", Takes::kNothing, kInOneTurn,
+     "a name is released; key= chooses the name, and session= its holder"},
+    {"differs", Takes::kNothing, kInOneTurn,
+     "the turn differs from the recording"},
+});
+
+// The views of a reconstructed turn are more exact than the node that stands in
+// for its member.
+registry::StepFacts FactsOfTurn(const Turn& turn) {
+  registry::StepFacts facts = turn.facts;
+  facts.member = turn.place.member;
+  facts.role = turn.after.role;
+  facts.term = turn.after.term;
+  facts.commit = turn.after.commit;
+  facts.applied = turn.after.applied;
+  facts.voters = turn.voters.size();
+  facts.events.started &= !turn.mid_process;
+  facts.events.election = turn.after.role == raft::Role::kCandidate &&
+                          turn.after.term > turn.before.term;
+  facts.events.applied = facts.applied.value() -
+                         std::min(facts.applied, turn.before.applied).value();
+  return facts;
 }
 
 std::string Full(const NameChange& name) {
@@ -98,67 +77,29 @@ std::string Full(const NameChange& name) {
 
 std::string Condition::Help() {
   std::string help;
-  for (const Word& word : kWords) {
-    absl::StrAppend(&help, "  ", word.name,
-                    std::string(14 - std::strlen(word.name), ' '), word.help,
-                    "\n");
-  }
+  const auto add = [&help](std::span<const ConditionWord> words) {
+    for (const ConditionWord& word : words) {
+      absl::StrAppend(&help, "  ", word.name,
+                      std::string(14 - std::strlen(word.name), ' '), word.help,
+                      "\n");
+    }
+  };
+  add(registry::StepWords());
+  help += "The `when` lines of a scenario cannot use the following words:\n";
+  add(kTurnWords);
   return help;
 }
 
 absl::StatusOr<Condition> Condition::Parse(std::string_view text) {
-  Condition condition;
-  condition.text_ = std::string(text);
-  const std::vector<std::string> words =
-      absl::StrSplit(std::string(text), ' ', absl::SkipEmpty());
-  for (const std::string& word : words) {
-    const size_t end = word.find_first_of("<>=");
-    Part part{.word = word.substr(0, end)};
-    std::string rest = end == std::string::npos ? "" : word.substr(end);
-    if (rest.starts_with('>')) part.compare = Compare::kAtLeast;
-    if (rest.starts_with('<')) part.compare = Compare::kAtMost;
-    const bool inclusive = rest.starts_with(">=") || rest.starts_with("<=");
-    part.exclusive = part.compare != Compare::kIs && !inclusive;
-    part.value = rest.substr(std::min<size_t>(rest.size(), inclusive ? 2 : 1));
-    const Word* known = Find(part.word);
-    if (known == nullptr) {
-      std::vector<std::string> names;
-      for (const Word& each : kWords) names.emplace_back(each.name);
-      return absl::InvalidArgumentError(absl::StrCat(
-          "'", part.word, "' is no condition", Hint("", part.word, names)));
-    }
-    if ((known->takes == Takes::kNothing) != part.value.empty()) {
-      return absl::InvalidArgumentError(
-          absl::StrCat(part.word,
-                       known->takes == Takes::kNothing ? " takes no value"
-                                                       : " needs a value: ",
-                       known->takes == Takes::kNothing ? "" : known->help));
-    }
-    const absl::Status value = CheckValue(part.word, part.value);
-    if (!value.ok()) return value;
-    if (known->takes == Takes::kNumber) {
-      // A session as --only has it.
-      if (part.value.ends_with(":")) part.value.pop_back();
-      const absl::StatusOr<int64_t> number = ParseInteger(part.value);
-      if (!number.ok()) return number.status();
-      part.number = *number;
-    }
-    if (known->takes == Takes::kText && rest[0] != '=') {
-      return absl::InvalidArgumentError(
-          absl::StrCat(part.word, " needs `=`: ", known->help));
-    }
-    if (known->takes == Takes::kTime) {
-      const absl::StatusOr<raft::Duration> time = ParseDuration(part.value);
-      if (!time.ok()) return time.status();
-      part.number = time->value();
-      if (part.compare == Compare::kIs) part.compare = Compare::kAtLeast;
-    }
-    condition.parts_.push_back(std::move(part));
-  }
-  if (condition.parts_.empty()) {
+  auto parts = registry::ParseCondition(text, kTurnWords);
+  if (!parts.ok()) return absl::InvalidArgumentError(parts.status().message());
+  if (parts->empty()) {
     return absl::InvalidArgumentError("a condition is needed; it may have\n" +
                                       Help());
   }
+  Condition condition;
+  condition.text_ = std::string(text);
+  condition.parts_ = *std::move(parts);
   return condition;
 }
 
@@ -179,22 +120,7 @@ std::optional<int64_t> Condition::session() const {
 
 bool Condition::IsState() const {
   return std::ranges::all_of(parts_, [](const Part& part) {
-    constexpr std::string_view kStates[] = {
-        "member", "role", "term", "commit", "applied", "voters", "no_majority"};
-    return std::ranges::count(kStates, part.word) > 0;
-  });
-}
-
-// Whether `upper` allows only negative numbers, or another part demands a
-// higher number than it allows.
-bool Condition::Contradicts(const Part& upper) const {
-  if (upper.compare == Compare::kAtLeast) return false;
-  if (upper.number < (upper.exclusive ? 1 : 0)) return true;
-  if (upper.word == "entry") return false;
-  return std::ranges::any_of(parts_, [&upper](const Part& lower) {
-    return lower.word == upper.word && lower.compare != Compare::kAtMost &&
-           static_cast<double>(lower.number) + lower.exclusive >
-               static_cast<double>(upper.number) - upper.exclusive;
+    return part.definition->kind == ConditionWord::Kind::kState;
   });
 }
 
@@ -206,20 +132,10 @@ std::string Condition::WhyNeverSimulated(uint32_t nodes) const {
       return "no_majority misses some outages, so it cannot prove that there "
              "was none; use `expect write_gap<=TIME`";
     }
-    if (part.word == "role" && part.value != "candidate" && Has("election")) {
-      return "in an `election`, a member is still a candidate; write "
-             "role=leader term>=N instead";
-    }
-    if (Contradicts(part)) return "no " + part.word + " meets all its bounds";
-    if (part.word == "member" && ParseNode(part.value)->slot > nodes) {
-      return absl::StrCat("there is no ", part.value, " in a cluster of ",
-                          nodes);
-    }
     if (part.word == "key" && part.value.find('/') == std::string::npos) {
       return "a key begins with its registry, as in key=unique/" + part.value;
     }
-    const bool single = part.word == "member" || part.word == "role" ||
-                        part.word == "answer" ||
+    const bool single = part.word == "answer" ||
                         (part.word == "key" &&
                          (Has("answer") || Has("gone") || Has("session")));
     if (single && !equalities.insert(part.word).second) {
@@ -227,23 +143,23 @@ std::string Condition::WhyNeverSimulated(uint32_t nodes) const {
                           "; write a line for each");
     }
   }
-  return "";
+  return registry::WhyNeverMet(parts_, nodes);
 }
 
 bool Condition::Holds(const Turn& turn, bool no_majority) const {
-  return std::ranges::all_of(
-      parts_, [&](const Part& part) { return Holds(part, turn, no_majority); });
+  return registry::MeetsCondition(FactsOfTurn(turn), parts_) &&
+         std::ranges::all_of(parts_, [&](const Part& part) {
+           return part.definition->holds != nullptr ||
+                  Holds(part, turn, no_majority);
+         });
+}
+
+bool Condition::HoldsWhileDown(raft::NodeId member) const {
+  return registry::MeetsCondition({.member = member, .down = true}, parts_);
 }
 
 bool Condition::Has(std::string_view word) const {
   return std::ranges::count(parts_, word, &Part::word) > 0;
-}
-
-bool Condition::Part::Admits(uint64_t actual) const {
-  if (number < 0) return compare == Compare::kAtLeast;
-  const auto wanted = static_cast<uint64_t>(number);
-  if (actual == wanted) return !exclusive;
-  return compare == (actual > wanted ? Compare::kAtLeast : Compare::kAtMost);
 }
 
 bool Condition::Matches(const Span& call) const {
@@ -266,48 +182,8 @@ bool Condition::Matches(const NameChange& name) const {
          });
 }
 
-bool Condition::HoldsNumber(const Part& part, const Turn& turn) const {
-  const auto compare = std::bind_front(&Part::Admits, &part);
-  if (part.word == "term") return compare(turn.after.term.value());
-  if (part.word == "commit") return compare(turn.after.commit.value());
-  if (part.word == "applied") return compare(turn.after.applied.value());
-  if (part.word == "voters") {
-    return !turn.voters.empty() && compare(turn.voters.size());
-  }
-  if (part.word == "disk") {
-    return turn.disk_took > raft::Duration(0) &&
-           compare(static_cast<uint64_t>(turn.disk_took.value()));
-  }
-  if (part.word == "paused") {
-    return turn.paused.length > raft::Duration(0) &&
-           compare(static_cast<uint64_t>(turn.paused.length.value()));
-  }
-  // The only other word with a number is `entry`.
-  const uint64_t first = turn.before.applied.value() + 1;
-  const uint64_t last = turn.after.applied.value();
-  return first <= last &&
-         (compare(first) || compare(last) ||
-          compare(std::clamp<uint64_t>(part.number, first, last)));
-}
-
 bool Condition::Holds(const Part& part, const Turn& turn,
                       bool no_majority) const {
-  if (part.word == "member") {
-    // Without an incarnation, it also means the member's replacements.
-    const raft::NodeId member = *ParseNode(part.value);
-    return part.value.find('.') == std::string::npos
-               ? turn.place.member.slot == member.slot
-               : turn.place.member == member;
-  }
-  if (part.word == "election") {
-    return turn.after.role == raft::Role::kCandidate &&
-           turn.after.term > turn.before.term;
-  }
-  if (part.word == "installed") {
-    return std::ranges::count(turn.probes, raft::ProbeId::kSnapshotInstalled) >
-           0;
-  }
-  if (part.word == "role") return ToString(turn.after.role) == part.value;
   if (part.word == "key") {
     return std::ranges::find(turn.keys, part.value) != turn.keys.end() ||
            std::ranges::find(turn.names, part.value, Full) != turn.names.end();
@@ -319,13 +195,15 @@ bool Condition::Holds(const Part& part, const Turn& turn,
     return Has("gone") || Has("answer") ||
            std::ranges::any_of(turn.new_calls, matches);
   }
-  if (part.word == "sync_failed") return turn.disk_failed;
   if (part.word == "no_majority") return no_majority;
   if (part.word == "undelivered") {
     return std::ranges::any_of(turn.out, &Item::lost);
   }
   if (part.word == "differs") return !turn.differs.empty();
-  return HoldsNumber(part, turn);
+  const raft::Duration took =
+      part.word == "disk" ? turn.disk_took : turn.paused.length;
+  return took > raft::Duration(0) &&
+         part.Admits(static_cast<uint64_t>(took.value()));
 }
 
 absl::StatusOr<RunPosition> RunPosition::Parse(std::string_view typed) {

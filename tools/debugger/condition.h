@@ -11,6 +11,7 @@
 
 #include "absl/status/statusor.h"
 #include "raft/base/types.h"
+#include "registry/conditions/condition_words.h"
 #include "tools/debugger/turn.h"
 
 namespace raregistry::tools {
@@ -26,6 +27,7 @@ class Condition {
   static std::string Help();
 
   bool Holds(const Turn& turn, bool no_majority) const;
+  bool HoldsWhileDown(raft::NodeId member) const;
   // Whether it holds until the member's next turn, and not just in one turn.
   bool IsState() const;
   // Why it cannot hold in any simulation of so many nodes, or an empty string.
@@ -38,21 +40,11 @@ class Condition {
   const std::string& text() const { return text_; }
 
  private:
-  enum class Compare : uint8_t { kIs, kAtLeast, kAtMost };
-  struct Part {
-    std::string word;
-    Compare compare = Compare::kIs;
-    bool exclusive = false;  // as in term>2
-    std::string value;
-    int64_t number = 0;  // of `value`, or microseconds
+  using Part = registry::ConditionPart;
 
-    bool Admits(uint64_t actual) const;
-  };
   bool Holds(const Part& part, const Turn& turn, bool no_majority) const;
   bool Matches(const Span& call) const;
   bool Matches(const NameChange& name) const;
-  bool Contradicts(const Part& upper) const;
-  bool HoldsNumber(const Part& part, const Turn& turn) const;
 
   std::string text_;
   std::vector<Part> parts_;

@@ -125,6 +125,9 @@ uint64_t Find(const Run& run, bool last,
 bool HoldsAny(const std::vector<Condition>& conditions, const Stop& stop) {
   for (const Condition& condition : conditions) {
     if (condition.Holds(stop.turn, stop.timeline.no_majority())) return true;
+    for (const auto& [member, ending] : stop.timeline.ended()) {
+      if (condition.HoldsWhileDown(member)) return true;
+    }
   }
   return false;
 }

@@ -69,7 +69,7 @@ bool IsLoss(Reason reason) {
 }
 
 bool Has(const Turn& turn, raft::ProbeId probe) {
-  return std::ranges::find(turn.probes, probe) != turn.probes.end();
+  return (turn.facts.events.probes >> static_cast<int>(probe) & 1) != 0;
 }
 
 }  // namespace
@@ -294,7 +294,7 @@ void Timeline::AddDelays(const Turn& turn, Story* story) {
                       Milliseconds(turn.disk_took), " for a write"),
          story, turn.disk_took);
   }
-  if (turn.disk_failed) {
+  if (turn.facts.events.sync_failed) {
     Note("disk", absl::StrCat("the disk of ", name, " has no room for the log"),
          story);
   }

@@ -58,6 +58,7 @@ class Timeline {
   const std::map<raft::NodeId, MemberView>& members() const { return views_; }
   // Whether the member's process has exited.
   bool down(raft::NodeId member) const { return ended_.contains(member); }
+  const std::map<raft::NodeId, Ending>& ended() const { return ended_; }
   bool no_majority() const {
     return without_majority_since_.has_value() || elections_fail_;
   }

@@ -12,6 +12,7 @@
 #include "raft/base/disk.h"
 #include "raft/base/types.h"
 #include "raft/io/raft_io.h"
+#include "registry/conditions/step_facts.h"
 #include "registry/node/node_io.h"
 #include "registry/protocol/command.h"
 #include "tools/debugger/node_pause.h"
@@ -166,10 +167,9 @@ struct Turn {
   // Filled only if TurnBuilderOptions requests them.
   std::vector<registry::ClientReceived> requests;
   std::vector<SessionEnd> ends;
-  std::vector<raft::ProbeId> probes;
+  registry::StepFacts facts;
   NodePause paused;          // before this turn
   raft::Duration disk_took;  // for one write
-  bool disk_failed = false;
   std::string unknown;  // what is missing from its Raft log and state
   std::string differs;  // how it differs from the recording
 };

@@ -115,6 +115,7 @@ void TurnBuilder::OnStep(raft::Time at, const registry::Event& event,
     first_sent_.clear();
   }
   ++turn_->steps;
+  observer_.OnStep(event, effects, node);
   OnEvent(event);
   for (const registry::Effect& effect : effects) OnEffect(effect);
   if (options_.texts) actions_.OnStep(event, effects, node, &turn_->actions);
@@ -170,7 +171,6 @@ void TurnBuilder::OnEvent(const registry::Event& event) {
           [&](const registry::RoomTried& tried) {
             Add(in, ItemKind::kDisk,
                 "room for the log: " + std::string(ToString(tried.room)));
-            turn_->disk_failed |= tried.room == registry::Room::kNone;
           },
           [&](const raft::TransferLeadership&) {
             Add(in, ItemKind::kOther, "the host stops, and hands over");
@@ -303,7 +303,7 @@ void TurnBuilder::OnEffect(const registry::Effect& effect) {
           },
           [&](const raft::Persist& persist) { OnPersist(persist); },
           [&](const registry::Reply& reply) { OnReply(reply); },
-          [&](const raft::Probe& probe) { turn_->probes.push_back(probe.id); },
+          [](const raft::Probe&) {},
           [&](const raft::Halt& halt) {
             Add(out, ItemKind::kOther,
                 absl::StrCat("halts: its disk lost entry ",
@@ -378,6 +378,8 @@ std::optional<Turn> TurnBuilder::Take(const registry::Node& node,
   if (!turn_.has_value()) return std::nullopt;
   if (options_.names) CollectNames(node);
   turn_->after = view_;
+  turn_->facts = observer_.facts();
+  observer_.ForgetEvents();
   turn_->paused = known_pause_.value_or(EstimatePause(pause_));
   known_pause_.reset();
   turn_->founding = founding_;

@@ -100,6 +100,7 @@ class TurnBuilder {
   raft::FoundingId founding_;
   std::optional<Turn> turn_;
   MemberView view_;
+  registry::StepObserver observer_;
   ActionFinder actions_;
   raft::Time now_;
   raft::Time deadline_ = raft::Time::Never();  // when it should have a turn

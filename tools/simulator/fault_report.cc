@@ -9,6 +9,7 @@
 #include "sim/scenario/scenario_edit.h"
 #include "sim/scenario/scenario_text.h"
 #include "sim/scenario/time_text.h"
+#include "sim/scenario/trigger_text.h"
 #include "tools/simulator/fault_words.h"
 
 namespace raregistry::tools {
@@ -32,6 +33,28 @@ std::string KindsText(const std::map<std::string, int>& counts) {
 
 }  // namespace
 
+void KeepStrikesOf(const std::vector<size_t>& numbers,
+                   std::vector<sim::Strike>* strikes) {
+  for (sim::Strike& strike : *strikes) {
+    strike.fault = std::ranges::find(numbers, strike.fault) - numbers.begin();
+  }
+  std::erase_if(*strikes, [&numbers](const sim::Strike& strike) {
+    return strike.fault == numbers.size();
+  });
+}
+
+std::string RandomText(const sim::ScenarioFile& file) {
+  uint64_t count = 0;
+  for (const sim::RandomFaults& line : file.random) {
+    count += line.count;
+  }
+  return count == 0
+             ? ""
+             : absl::StrCat("  Random:  ",
+                            sim::FaultWords::Counted(count, "further fault"),
+                            " in each run; --story shows them\n");
+}
+
 void FaultReport::Add(uint64_t seed, const sim::Strike& strike) {
   Entry& entry = entries_[strike.fault];
   const bool missed = !strike.problem.empty();
@@ -48,12 +71,6 @@ size_t FaultReport::missed() const {
       entries_, [](const auto& entry) { return entry.second.missed > 0; });
 }
 
-int64_t FaultReport::StartUs(size_t fault) const {
-  const sim::FaultPlan& plan = scenario_.plan;
-  return fault < plan.faults.size() ? plan.faults[fault].at_us
-                                    : plan.heal_at_us;
-}
-
 std::string FaultReport::Struck(bool one_run) const {
   const size_t planned = sim::FaultsOf(scenario_);
   if (planned == 0) return "  Faults:  none were planned for the cluster\n";
@@ -63,14 +80,16 @@ std::string FaultReport::Struck(bool one_run) const {
   std::map<std::string, int> kinds;
   for (const auto& [number, entry] : entries_) {
     if (entry.missed > 0) continue;
-    const sim::Fault& fault = scenario_.plan.at(number);
+    const sim::Fault fault =
+        BindThat(scenario_.plan.at(number), entry.strike.that);
     if (!one_run || planned > kFaultsListedMax) {
       ++kinds[std::string(NameOf(fault))];
       continue;
     }
-    const sim::Observers::Note note{sim::Instant(StartUs(number)), "fault", "",
-                                    &fault, entry.strike};
-    absl::StrAppendFormat(&text, "  %7s  %s\n", sim::TimeText(StartUs(number)),
+    const sim::Observers::Note note{sim::Instant(entry.strike.at_us), "fault",
+                                    "", &fault, entry.strike};
+    absl::StrAppendFormat(&text, "  %7s  %s\n",
+                          sim::TimeText(entry.strike.at_us),
                           NoteInWords(note, scenario_).text);
   }
   return kinds.empty() ? text : text + KindsText(kinds);
@@ -99,7 +118,7 @@ std::string FaultReport::Missed(bool one_run, size_t most) const {
     absl::StrAppend(
         &text, entry.strike.withheld ? "withheld" : "redirected", ": `",
         number < scenario_.plan.faults.size()
-            ? "at " + sim::TimeText(StartUs(number))
+            ? TriggerText(scenario_.plan.faults[number])
             : "then",
         " ", ToText(scenario_.plan.at(number), scenario_.config.nodes),
         "`: ", entry.strike.problem);

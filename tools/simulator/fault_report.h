@@ -8,11 +8,18 @@
 #include <map>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "sim/cluster/strike.h"
-#include "sim/scenario/scenario.h"
+#include "sim/scenario/scenario_text.h"
 
 namespace raregistry::tools {
+
+// Keeps the strikes of the faults with these numbers, and numbers them from 0.
+void KeepStrikesOf(const std::vector<size_t>& numbers,
+                   std::vector<sim::Strike>* strikes);
+// A line about the file's random faults, if it has any.
+std::string RandomText(const sim::ScenarioFile& file);
 
 class FaultReport {
  public:
@@ -39,7 +46,6 @@ class FaultReport {
   };
 
   size_t missed() const;
-  int64_t StartUs(size_t fault) const;
 
   const sim::Scenario scenario_;
   std::map<size_t, Entry> entries_;

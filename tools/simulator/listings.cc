@@ -14,7 +14,8 @@ namespace {
 
 constexpr char kFaultsIntroduction[] =
     R"(Each fault is shown as a line of a scenario file, followed by all of its fields.
-  victim  a node (n1), or a role at the fault's start: leader, follower, follower2, ...
+  victim  a node (n1), or a role at the fault's start: leader, follower, follower2, ...;
+          in a `when` line, `that` is the node at which the condition held
   length  how long the fault lasts; for a process that stops, `down` means the same
   way     the directions that are cut, as seen from the victim or side
   block   whether a cut link holds its messages back, or loses them

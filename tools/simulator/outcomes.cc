@@ -55,7 +55,7 @@ class ConditionWatch {
                   [&](const Condition& one) { return one.Holds(turn, false); });
     if (condition_.Has("paused")) return WatchPauses(stop);
     if (!condition_.Holds(turn, stop.timeline.no_majority())) {
-      return OnEnd(turn.place.member, turn.at);
+      return EndEpisode(turn.place.member, turn.at);
     }
     if (condition_.IsState()) {
       since_.emplace(turn.place.member, turn.at);
@@ -65,12 +65,12 @@ class ConditionWatch {
   }
 
   void OnEnd(raft::NodeId member, raft::Time at) {
-    const auto held = since_.extract(member);
-    if (!held.empty()) Add({member, held.mapped(), at});
+    EndEpisode(member, at);
+    if (condition_.HoldsWhileDown(member)) since_.emplace(member, at);
   }
 
   std::optional<UnmetExpectation> Finish() {
-    while (!since_.empty()) OnEnd(since_.begin()->first, end_);
+    while (!since_.empty()) EndEpisode(since_.begin()->first, end_);
     if (expected_.kind == ExpectationKind::kSeen) {
       if (first_.has_value()) return std::nullopt;
       return Unmet(until_, NeverSeenText());
@@ -95,6 +95,15 @@ class ConditionWatch {
     raft::Time begin;
     raft::Time end;
   };
+
+  // A node that has lost its disk returns as another incarnation.
+  void EndEpisode(raft::NodeId member, raft::Time at) {
+    const auto held = std::ranges::find(
+        since_, member.slot, [](const auto& one) { return one.first.slot; });
+    if (held == since_.end()) return;
+    Add({held->first, held->second, at});
+    since_.erase(held);
+  }
 
   // The other words may hold in the turn before a pause, or in the one after.
   void WatchPauses(const Stop& stop) {

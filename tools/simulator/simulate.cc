@@ -33,6 +33,7 @@
 #include "tools/simulator/outcomes.h"
 #include "tools/simulator/progress.h"
 #include "tools/simulator/raft_steps.h"
+#include "tools/simulator/simulate_aims.h"
 #include "tools/simulator/simulate_flags.h"
 #include "tools/simulator/simulate_judgments.h"
 #include "tools/simulator/simulate_look.h"
@@ -58,11 +59,16 @@ sim::SeedOptions FirstOf(const SweepOptions& sweep) {
   return first;
 }
 
-sim::Scenario ScenarioOf(const Options& options, const sim::SeedOptions& one) {
+// `written` gets the numbers of the faults that a file lists; see
+// AddRandomFaults.
+sim::Scenario ScenarioOf(const Options& options, const sim::SeedOptions& one,
+                         std::vector<size_t>* written = nullptr) {
   sim::Scenario scenario;
   if (options.scenario.has_value()) {
     scenario = options.scenario->scenario;
     scenario.seed = one.seed;
+    const auto numbers = AddRandomFaults(options.scenario->random, &scenario);
+    if (written != nullptr) *written = numbers;
   } else {
     scenario = sim::KindOfWorld(options.world).has_programs
                    ? sim::DrawWorld(options.world, one)
@@ -75,6 +81,12 @@ sim::Scenario ScenarioOf(const Options& options, const sim::SeedOptions& one) {
 // The one scenario that is asked for.
 sim::Scenario ScenarioOf(const Options& options) {
   return ScenarioOf(options, FirstOf(options.sweep));
+}
+
+// A report omits the faults of `random` lines, which differ from seed to seed.
+FaultReport ReportOf(const Options& options) {
+  return FaultReport(options.scenario.has_value() ? options.scenario->scenario
+                                                  : ScenarioOf(options));
 }
 
 bool WriteHistory(const std::string& file, const sim::Scenario& scenario) {
@@ -122,6 +134,7 @@ int ShrinkAndTell(const Options& options, const sim::Scenario& failing,
 std::optional<int> Shrink(const Options& options, const SweepResult& result) {
   sim::ScenarioFile file = options.scenario.value_or(sim::ScenarioFile());
   file.scenario = ScenarioOf(options);
+  file.random.clear();
   if (!result.failures.empty()) {
     return ShrinkAndTell(options, file.scenario, nullptr,
                          ExitCode(result.failures));
@@ -205,11 +218,13 @@ int Tell(const Options& options, const SweepRecord& record,
       PrintCoverage(record.result);
     }
     if (options.require_judgments) PrintJudgments(record);
+    if (options.require_aims) PrintAims(record.result.counts);
   }
   std::fflush(stdout);
   const SweepResult& result = record.result;
   if (!result.failures.empty()) return ExitCode(result.failures);
-  if (options.require_judgments && !AllRulesJudged(record)) {
+  if ((options.require_judgments && !AllRulesJudged(record)) ||
+      (options.require_aims && !AllAimsStruck(result.counts))) {
     return kExitVoid;
   }
   if (!options.require_effects || !IsVoid(result)) return 0;
@@ -343,7 +358,7 @@ int ShowRun(const Options& options) {
       show.wanted() ? Show(run, show) : absl::StatusOr<int>(0);
   if (!shown.ok()) return Usage(shown.status());
   std::fflush(stdout);
-  FaultReport faults(ScenarioOf(options));
+  FaultReport faults = ReportOf(options);
   const absl::StatusOr<SweepRecord> record = RunSweep(options, &faults);
   if (!record.ok()) return Usage(record.status());
   const SweepResult& result = record->result;
@@ -391,7 +406,7 @@ int Run(Options options) {
   std::optional<FaultReport> faults;
   if (options.scenario.has_value() ||
       (options.one() && !each.crash_points && !each.disk_life)) {
-    faults.emplace(ScenarioOf(options));
+    faults.emplace(ReportOf(options));
   }
   const absl::StatusOr<SweepRecord> record =
       RunSweep(options, faults ? &*faults : nullptr);
@@ -411,7 +426,8 @@ int Run(Options options) {
   }
   std::string struck;
   if (faults && options.json_out.empty()) struck = faults->Struck(options.one());
-  if (options.scenario.has_value()) struck += RefusedText(record->result);
+  if (options.scenario.has_value())
+    struck += RandomText(*options.scenario) + RefusedText(record->result);
   const OutcomeVerdict outcomes = CheckOutcomes(options, record->result);
   SweepRecord judged = *record;
   if (options.scenario.has_value()) {
@@ -477,8 +493,12 @@ void ChooseWorld(Options* options) {
   }
   options->sweep.simulate = [all = *options,
                              pairs](const sim::SeedOptions& one) {
-    sim::SimulationResult result = sim::Simulate(
-        ScenarioOf(all, one), {.counts_judgments = all.require_judgments});
+    std::vector<size_t> written;
+    const sim::Scenario scenario = ScenarioOf(all, one, &written);
+    sim::SimulationResult result =
+        sim::Simulate(scenario, {.counts_judgments = all.require_judgments});
+    if (all.require_aims) CountAims(scenario.plan, &result);
+    if (all.scenario.has_value()) KeepStrikesOf(written, &result.strikes);
     if (all.require_judgments && all.scenario.has_value()) {
       result.counts.emplace_back(kRunsOfScenario, 1);
     }

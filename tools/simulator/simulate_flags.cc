@@ -52,7 +52,7 @@ Exit codes:
   13  two runs of the same seed differed
   14  the simulation crashed, or a node could not start
   15  a fault did not strike as --strict or --require_effects demands,
-      or a rule slept (--require_judgments)
+      a pair never struck (--require_aims), or a rule slept (--require_judgments)
   16  the scenario passed although it expects a failure, or another `expect` line
       or the `result` of an `op` line was not met
 )";
@@ -159,6 +159,9 @@ void DeclareChecks(Flags* flags, SimulateOptions* options) {
                 "print how often each rule judged; fail if a rule that this "
                 "world and profile require never did, or if any rule never did "
                 "after a family of faults that it should cover");
+  flags->Switch("require_aims", &options->require_aims,
+                "print how often each pair of a state and a fault struck; fail "
+                "if one never did, although it was drawn 40 times");
   flags->Switch("check_determinism", &options->sweep.check_determinism,
                 "run each seed twice, and compare the runs");
   flags->Switch(

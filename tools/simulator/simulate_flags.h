@@ -33,6 +33,7 @@ struct SimulateOptions {
   LookOptions look;
   bool require_effects = false;
   bool require_judgments = false;
+  bool require_aims = false;
   ShowOptions show;
   std::string html;
   std::string history_out;

@@ -98,9 +98,11 @@ std::string Report(const sim::SimulationResult& result) {
 
 std::string Report(const std::vector<sim::Strike>& strikes) {
   std::ostringstream out;
-  for (const auto& [fault, leader, problem, withheld, place] : strikes) {
+  for (const auto& [fault, leader, problem, withheld, place, at_us, that] :
+       strikes) {
     out << "K " << fault << ' ' << (leader ? int64_t{*leader} : -1) << ' '
-        << withheld << ' ' << problem << '\t' << place << '\n';
+        << (that ? int64_t{*that} : -1) << ' ' << at_us << ' ' << withheld
+        << ' ' << problem << '\t' << place << '\n';
   }
   return out.str();
 }
@@ -108,7 +110,9 @@ std::string Report(const std::vector<sim::Strike>& strikes) {
 sim::Strike ReadStrike(std::istringstream* in) {
   sim::Strike strike;
   int64_t leader = 0;
-  *in >> strike.fault >> leader >> strike.withheld;
+  int64_t that = 0;
+  *in >> strike.fault >> leader >> that >> strike.at_us >> strike.withheld;
+  if (that >= 0) strike.that = static_cast<uint32_t>(that);
   if (leader >= 0) strike.leader = static_cast<uint32_t>(leader);
   in->ignore();  // the space
   std::getline(*in, strike.problem, '\t');
