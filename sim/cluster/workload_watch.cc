@@ -18,6 +18,8 @@ using registry::ReadReply;
 
 constexpr int64_t kAgainMs = 10;
 constexpr int64_t kDeniedMs = 100;
+// A request for changes must outlast its wait of up to a second.
+constexpr raft::Duration kShortestWatchDeadline = raft::Millis(1'500);
 
 KeyRange DrawWatched(Draws* draws) {
   switch (draws->Below(4)) {
@@ -107,7 +109,11 @@ void Workload::GoOnWatching(uint32_t client) {
   watching.call = registry::CallId(++watcher.last_call);
   watching.asked = watching.view.Next();
   watching.asked_at = scheduler_->now();
-  watcher.self->Call(*watching.call, watching.asked);
+  std::optional<raft::Time> deadline;
+  if (options_.deadline < kShortestWatchDeadline) {
+    deadline = watcher.self.now() + kShortestWatchDeadline;
+  }
+  watcher.self->Call(*watching.call, watching.asked, deadline);
 }
 
 // Checks that no watch starves. For example, 50 clients watch while names

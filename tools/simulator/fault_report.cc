@@ -78,7 +78,11 @@ std::string FaultReport::Struck(bool one_run) const {
       absl::StrCat("  Faults:  ", entries_.size() - missed(), " of ", planned,
                    " struck as planned", one_run ? "\n" : " in every run\n");
   std::map<std::string, int> kinds;
-  for (const auto& [number, entry] : entries_) {
+  std::vector<std::pair<size_t, Entry>> by_time(entries_.begin(),
+                                                entries_.end());
+  std::ranges::stable_sort(
+      by_time, {}, [](const auto& one) { return one.second.strike.at_us; });
+  for (const auto& [number, entry] : by_time) {
     if (entry.missed > 0) continue;
     const sim::Fault fault =
         BindThat(scenario_.plan.at(number), entry.strike.that);
