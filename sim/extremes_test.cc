@@ -33,7 +33,7 @@ NameSet OptionsThatNoSeedSets() {
       "self",
       // Only labels a recording.
       "release",
-      // Every seed of the world `proxies` sets it, and no other seed.
+      // Only the world `proxies` sets it.
       "lease_only",
       // Only replays of releases before 1.5 read it.
       "limits.freed_per_turn",
@@ -187,6 +187,20 @@ TEST(ExtremesTest, EveryWorldReachesThem) {
     }
     EXPECT_EQ(missing, NameSet());
   }
+}
+
+TEST(ExtremesTest, LargeValuesFillPagesOfTheRealSize) {
+  bool filled = false;
+  for (uint64_t seed = 1; seed <= 300 && !filled; ++seed) {
+    const Scenario scenario =
+        DrawScenario({.seed = seed, .profile = Profile::kHealthy});
+    if (scenario.config.segment_bytes != 1 << 20) continue;
+    for (const auto& [position, result] : Simulate(scenario).responses) {
+      const auto* page = std::get_if<registry::ReadReply>(&result);
+      filled |= page != nullptr && page->more && page->keys.size() > 10;
+    }
+  }
+  EXPECT_TRUE(filled);
 }
 
 }  // namespace

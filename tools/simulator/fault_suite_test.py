@@ -48,6 +48,30 @@ MISSES = {
     "at 2s ChangeMembers add=follower": "was a voter already",
     "at 2s ChangeMembers remove=n1,n2,n3": "ended with invalid",
     "at 2s Snapshot victim=leader": "no write followed",
+    "when joint Kill victim=that": "`when joint Crash victim=that`: its condition did",
+    "when joint Kill victim=n1,n2": "`and Crash victim=n2`: the fault before it never",
+    "when started after=9s Kill victim=that; heal 2s": "lasts beyond the heal",
+    "at 1s EndFaults; at 2s Kill victim=n1": "it comes after EndFaults",
+    "at 1s Intercept type=TimeoutNow from=n1 to=n2 length=1s": "no such message",
+}
+
+# Each scenario is refused for this reason.
+REFUSED_WAITS = {
+    "when gone Kill victim=n1": "'gone' is no condition; `when` accepts only",
+    "when paused>=1s Kill victim=n1": "'paused' is no condition",
+    "when instaling Kill victim=n1": "did you mean installing?",
+    "when sent=Votereply Kill victim=n1": "did you mean VoteReply?",
+    "when member=n7 Kill victim=n1": "there is no n7",
+    "when down role=leader Kill victim=n1": "only `member` may accompany",
+    "when joint after=2 Kill victim=n1": "is not a time",
+    "when joint": "expected the name of a fault",
+    "when Kill victim=n1": "expected `when CONDITION",
+    "and Kill victim=n1": "must follow",
+    "at 1s Kill victim=that": "`that` needs a `when`",
+    "at 1s Kill victim=n1; and Kill victim=that": "`that` needs a `when`",
+    "random Kil": "did you mean Kill?",
+    "random Kill except=process": "no kind of fault remains",
+    "random from=3s; heal 2s": "must begin before `heal 2s`",
 }
 
 
@@ -223,6 +247,80 @@ class OutcomeTest(SimulateCase):
         self.scenario(text + "; expect never term>1", "--strict", "--seeds=1..5")
         rejoin = "config leader=n3; workload rejoin; expect seen member=n3 role=leader"
         self.scenario(rejoin + " until=2s", "--strict", "--seeds=1..3")
+
+
+class WaitTest(SimulateCase):
+    def test_mistakes_are_named(self):
+        for text, reason in REFUSED_WAITS.items():
+            self.assertIn(reason, self.scenario(text, code=2), text)
+
+    def test_each_word_holds_for_when_and_expect_at_the_same_moment(self):
+        base = """config leader=n1 client_faults=no; workload writer
+            at 1s Kill victim=n3 length=1500ms; at 1.5s Snapshot victim=n1
+            at 3s Transfer to=n2; at 3.5s ChangeMembers remove=n3; heal 5s
+            """
+        for words in (
+            "joint",
+            "transferring",
+            "snapshotting",
+            "installing",
+            "installed",
+            "down member=n3",
+            "started",
+            "records >= 1",
+            "sent=TimeoutNow",
+            "received=SnapshotRequest",
+            "request=Register",
+            "probe=log-forgotten",
+        ):
+            text = f"{base}when {words} from=1s ClockJump victim=n1 ahead=1us\n"
+            output = self.scenario(text, "--strict")
+            at = float(re.search(r"([\d.]+)s  the clock of n1", output)[1])
+            text += f"expect seen {words} from={at - 1e-6:.6f}s until={at + 1e-6:.6f}s"
+            self.scenario(text, "--strict")
+
+    def test_a_chain_hits_that_node_and_survives_printing(self):
+        text = """config leader=n2; when role=leader after=1s Kill victim=that length=1s
+            and Freeze victim=n1,n3 length=10ms; and when started Partition side=that length=1s
+            expect seen down member=n2; expect never down member=n1"""
+        output = self.scenario(text, "--strict", "--scenario_out=again")
+        self.assertRegex(output, r"(?s)n2 crashes.*n3 is frozen.*n2 cannot exchange")
+        again = self.simulate("--scenario=again", "--strict")
+        self.assertEqual(*(re.search(r"digest \w+", one)[0] for one in (output, again)))
+        self.simulate("--scenario=again", "--break=down member=n2")
+
+    def test_a_waiting_fault_shrinks(self):
+        text = """config lying_disks=yes; workload writer; at 1s Freeze victim=n1 length=1ms
+            and when applied>=30 after=7ms PowerCut; and when started Kill victim=that"""
+        output = self.scenario(text, "--shrink", code=14)
+        self.assertRegex(output, r"(?m)^when applied>=30 .*PowerCut")
+        self.assertNotRegex(output, r"(?m)^(at|and) ")
+
+    def test_an_intercepted_type_arrives_late_or_never(self):
+        text = """config leader=n1; at 2s Transfer to=n2
+            at 1s Intercept type=TimeoutNow from=n1 to=n2 length=2s block="""
+        held = "hold; expect never received=TimeoutNow until=3s"
+        self.scenario(text + held + "; expect seen received=TimeoutNow", "--strict")
+        self.scenario(text + "lose; expect never received=TimeoutNow", "--strict")
+
+    def test_random_faults_have_the_listed_kinds_and_vary(self):
+        text = "random Kill, clock except=WildClock count=20; at 3s Clog from=n1 to=n2 length=1s"
+        plans = set()
+        for seed in 1, 2:
+            flags = f"--seed={seed}", "--strict", "--scenario_out=drawn"
+            self.assertIn("1 of 1 struck", self.scenario(text, *flags))
+            lines = re.findall(r"(?m)^at .*", pathlib.Path("drawn").read_text())
+            self.assertEqual(len(lines), 21)
+            self.assertNotRegex("".join(lines), "power=yes|WildClock|Partition")
+            plans.add(tuple(lines))
+        self.assertEqual(len(plans), 2)
+
+    def test_a_sweep_requires_its_pairs(self):
+        text = "config length=1s; when joint Kill victim=that; when started EndFaults"
+        output = self.scenario(text, "--seeds=1..40", "--require_aims", code=15)
+        self.assertIn("never struck: joint+Crash", output)
+        self.assertRegex(output, r"started\+EndFaults +40 of 40")
+        self.simulate("--seeds=1..20", "--seconds=2", "--require_aims")
 
 
 class OutputTest(SimulateCase):
