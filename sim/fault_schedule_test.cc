@@ -102,7 +102,7 @@ Outcome HasOneLeaderAtATime(const Scenario& scenario) {
   std::set<uint32_t> leaders;
   bool holds = true;
   Observers observers;
-  observers.nodes.on_end = [&](uint32_t node) { leaders.erase(node); };
+  observers.nodes.on_end = [&](Instant, uint32_t node) { leaders.erase(node); };
   observers.nodes.on_step = [&](const NodeObserver::Step& step) {
     leaders.erase(step.node);
     if (step.state.raft().role() != raft::Role::kLeader) return;

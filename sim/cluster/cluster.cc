@@ -562,7 +562,7 @@ void Cluster::Die(uint32_t node, bool power, int64_t down_us) {
   if (dying.recorder.has_value()) dying.recorder->NoteEnd();
   dying.meter.reset();
   dying.replica.reset();
-  if (options_.observer.on_end) options_.observer.on_end(node);
+  if (auto& on_end = options_.observer.on_end) on_end(scheduler_->now(), node);
   dying.queue.Clear();
   Draws draws(options_.seed, Stream::kCrash, node, ++dying.crashes);
   if (power) {

@@ -87,7 +87,7 @@ struct NodeObserver {
     const Turns& turns;
   };
   std::function<void(const Step& step)> on_step;  // may be null
-  std::function<void(uint32_t node)> on_end;      // likewise
+  std::function<void(Instant, uint32_t node)> on_end;            // likewise
   std::function<void(const registry::ReplicaOptions&)> on_boot;  // likewise
   // Receives a sentence when a node refuses to start, or halts because its disk
   // has failed. It may be null.

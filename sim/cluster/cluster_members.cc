@@ -91,6 +91,7 @@ Deviation Cluster::ReplaceDisk(uint32_t node, StrangeDisk kind,
     return {kNotOnOwnDisk};
   }
   if (kind == StrangeDisk::kOtherNode) {
+    if (size() == 1) return {"there is no other node"};
     victim.wrong_directory = true;
     if (up(node)) Die(node, /*power=*/false, down_us);
     return {};

@@ -17,6 +17,8 @@ namespace {
 
 // No fault repeats faster, whatever a plan says.
 constexpr int64_t kStepMinUs = 1'000;
+// The argument of a kFaultStep event that belongs to no active fault.
+constexpr uint64_t kWakeWaiting = UINT64_MAX;
 
 }  // namespace
 
@@ -33,7 +35,11 @@ void FaultInjector::Start(Process processes) {
   at_.SetLinks();
   for (size_t i = 0; i < plan_.faults.size(); ++i) {
     const TimedFault& timed = plan_.faults[i];
-    if (timed.wait.has_value()) continue;
+    if (timed.wait.has_value()) {
+      at_.scheduler->At(Instant(timed.at_us),
+                        {SimEvent::Kind::kFaultStep, 0, kWakeWaiting});
+      continue;
+    }
     first_us_ = std::min(first_us_, timed.at_us);
     if (timed.at_us >= plan_.heal_at_us &&
         !HasTrait<kMayFollowHeal>(timed.fault)) {
@@ -45,7 +51,9 @@ void FaultInjector::Start(Process processes) {
 }
 
 void FaultInjector::OnEvent(const SimEvent& event) {
-  if (event.kind == SimEvent::Kind::kFaultStep) return Step(event.arg);
+  if (event.kind == SimEvent::Kind::kFaultStep) {
+    return event.arg == kWakeWaiting ? waiting_->Wake() : Step(event.arg);
+  }
   if (event.kind == SimEvent::Kind::kFaultEnd) {
     ReportOverlaps(active_.at(event.arg));
     return End(&active_.at(event.arg));
@@ -75,6 +83,11 @@ Strike FaultInjector::Aim(size_t fault) const {
   if (why.empty()) {
     why = std::visit([this](const auto& one) { return WhyAltered(one, at_); },
                      planned);
+  }
+  if (why.empty() && waiting_->that(fault).has_value() &&
+      at_.scheduler->now() + PlannedLengthUs(planned) >
+          Instant(plan_.heal_at_us)) {
+    why = "it began so late that the heal cut it short; set a later `heal`";
   }
   return {.fault = fault,
           .leader = at_.cluster->leader(),

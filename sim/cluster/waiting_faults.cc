@@ -36,14 +36,14 @@ NodeObserver WaitingFaults::Observer(const NodeObserver& others) {
       also(step);
     }
   };
-  all.on_end = [this, also = others.on_end](uint32_t node) {
+  all.on_end = [this, also = others.on_end](Instant at, uint32_t node) {
     if (!over_ && node < observers_.size()) {
       observers_[node] = {};
       down_[node] = true;
       changed_ = true;
     }
     if (also) {
-      also(node);
+      also(at, node);
     }
   };
   return all;
@@ -58,6 +58,7 @@ void WaitingFaults::Examine() {
     for (uint32_t node = 0; waiter.armed && node < observers_.size(); ++node) {
       const registry::StepFacts down{.member = members_[node], .down = true};
       if (members_[node].valid() &&
+          (!plan_.faults[fault].wait->same_node || that(fault - 1) == node) &&
           MeetsCondition(down_[node] ? down : observers_[node].facts(),
                          waiter.condition)) {
         Schedule(fault, node);

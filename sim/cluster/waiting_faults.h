@@ -30,6 +30,9 @@ class WaitingFaults {
       Examine();
     }
   }
+  // A state may already hold at a fault's time, while no node takes a step. The
+  // injector therefore calls this at that time.
+  void Wake() { changed_ = !over_; }
   void OnBegun(size_t fault);
   // The node at which the fault's condition has held.
   std::optional<uint32_t> that(size_t fault) const;

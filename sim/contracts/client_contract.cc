@@ -35,6 +35,8 @@ void ClientContract::OnClientStep(const registry::Client& client,
     now_ = std::max(now_, tick->now);
   } else if (const auto* start = std::get_if<registry::StartCall>(&event)) {
     OnStart(client, *start);
+  } else if (const auto* link = std::get_if<registry::LinkOpened>(&event)) {
+    met_old_release_ |= link->version < raft::kNewestVersion;
   } else if (const auto* got =
                  std::get_if<registry::ResponseReceived>(&event)) {
     OnResponse(got->response);
@@ -187,7 +189,10 @@ void ClientContract::OnDone(const registry::CallDone& done, bool canceled) {
   if (error == Error::kUnavailable && call.attempts > 0) {
     Fail("client", "denies any effect of the unanswered " + what());
   }
-  if (!call.must_succeed || canceled ||
+  const bool unsupported =
+      met_old_release_ && error == Error::kUnavailable &&
+      registry::CauseOf(done.result).detail.ends_with("too old for this");
+  if (!call.must_succeed || canceled || unsupported ||
       !calm_->Covers(call.began, Calm::kClientsSettleUs)) {
     return;
   }

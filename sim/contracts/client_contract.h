@@ -63,6 +63,7 @@ class ClientContract : public registry::ClientWitness {
   Calm* const calm_;
   Violations* const violations_;
   raft::Time now_;
+  bool met_old_release_ = false;
   std::map<registry::CallId, Call> calls_;
   std::set<std::pair<raft::Time, registry::CallId>> deadlines_;
   std::set<registry::CallId> unsent_;  // commands

@@ -134,8 +134,9 @@ struct FaultWait {
   // have none, and then its Victim::kThat is that of the other fault.
   std::string condition = {};
   int64_t after_us = 0;
+  bool same_node = false;  // The condition must hold at the previous kThat.
   bool operator==(const FaultWait&) const = default;
-  RAREGISTRY_FIELDS(follows, condition, after_us)
+  RAREGISTRY_FIELDS(follows, condition, after_us, same_node)
 };
 
 struct TimedFault {

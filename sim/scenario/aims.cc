@@ -113,6 +113,9 @@ class Aimer {
   void AddPair() {
     FaultWait wait{.condition = DrawState()};
     wait.follows = !chain_.empty();
+    wait.same_node = wait.follows && chain_.back().wait.has_value() &&
+                     !chain_.back().wait->condition.empty() &&
+                     draws_.Chance(500'000);
     if (draws_.Chance(500'000)) {
       wait.after_us = draws_.LogUniform(10, 100 * kMillisecond);
     }

@@ -162,6 +162,21 @@ void Erase(std::vector<T>* list, size_t begin, size_t end) {
               list->begin() + static_cast<ptrdiff_t>(end));
 }
 
+// Lets `next` begin as it did, although the fault before it is removed.
+void TakeOverWait(const TimedFault& removed, TimedFault* next) {
+  FaultWait& wait = *next->wait;
+  wait.follows = removed.follows();
+  if (!wait.condition.empty()) return;
+  if (removed.wait.has_value()) {
+    wait.condition = removed.wait->condition;
+    wait.same_node = removed.wait->same_node;
+    wait.after_us += removed.wait->after_us;
+  } else {
+    next->at_us += wait.after_us;
+    next->wait.reset();
+  }
+}
+
 bool IsProcess(std::string_view name) {
   return name == "from" || name == "to" || name == "first" || name == "second";
 }
@@ -179,6 +194,9 @@ void RemoveFaults(Scenario* scenario, size_t begin, size_t end) {
   CHECK_LE(end, timed + lingering.size());
   Erase(&lingering, std::max(begin, timed) - timed,
         std::max(end, timed) - timed);
+  for (size_t i = end; end < timed && i > begin && faults[end].follows(); --i) {
+    TakeOverWait(faults[i - 1], &faults[end]);
+  }
   Erase(&faults, std::min(begin, timed), std::min(end, timed));
 }
 

@@ -28,6 +28,15 @@ bool NamesThat(const Fault& fault) {
   return std::ranges::count(VictimsOf(fault), Victim{Victim::kThat}) > 0;
 }
 
+bool HasThat(const std::vector<TimedFault>& faults, size_t fault) {
+  while (fault > 0 && faults[fault].follows() &&
+         faults[fault].wait->condition.empty()) {
+    --fault;
+  }
+  const std::optional<FaultWait>& wait = faults[fault].wait;
+  return wait.has_value() && !wait->condition.empty();
+}
+
 std::string WhyInvalidCondition(const std::string& text, uint32_t nodes) {
   const auto parts = registry::ParseCondition(text);
   if (parts.ok()) {
@@ -35,7 +44,7 @@ std::string WhyInvalidCondition(const std::string& text, uint32_t nodes) {
   }
   std::string why(parts.status().message());
   if (absl::IsNotFound(parts.status())) {
-    why += "; `when` accepts only";
+    why += "; `when` accepts only some of the words of `expect`:";
     for (const registry::ConditionWord& word : registry::StepWords()) {
       absl::StrAppend(&why, " ", word.name);
     }
@@ -49,10 +58,11 @@ std::string TriggerText(const TimedFault& timed) {
   if (!timed.wait.has_value()) {
     return "at " + TimeText(timed.at_us);
   }
-  const auto& [follows, condition, after_us] = *timed.wait;
+  const auto& [follows, condition, after_us, same_node] = *timed.wait;
   std::string text = follows ? "and" : "when";
   if (!condition.empty()) {
-    absl::StrAppend(&text, follows ? " when " : " ", condition);
+    absl::StrAppend(&text, follows ? " when " : " ", condition,
+                    same_node ? " member=that" : "");
   }
   if (!follows && timed.at_us != 0) {
     text += " from=" + TimeText(timed.at_us);
@@ -105,6 +115,11 @@ absl::Status ReadWait(std::vector<Word>* words, const TimedFault* previous,
           absl::StrCat("\"", text, "\" is not ", kTimeForms));
     }
   }
+  wait.same_node = std::erase(condition, Word{"member", "that"}) > 0;
+  if (std::ranges::count(words->begin() + static_cast<ptrdiff_t>(name),
+                         words->end(), "after", &Word::name) > 0) {
+    return absl::InvalidArgumentError("write `after=` before the fault's name");
+  }
   if (condition.empty() == (and_when || !wait.follows) ||
       std::ranges::count(condition, "from", &Word::name) > 0) {
     return absl::InvalidArgumentError(
@@ -118,19 +133,16 @@ absl::Status ReadWait(std::vector<Word>* words, const TimedFault* previous,
 
 std::string WhyInvalidWait(const Scenario& scenario, size_t fault) {
   const std::vector<TimedFault>& faults = scenario.plan.faults;
-  size_t source = fault;
-  while (source > 0 && faults[source].follows() &&
-         faults[source].wait->condition.empty()) {
-    --source;
-  }
-  const std::optional<FaultWait>& origin = faults[source].wait;
-  if (NamesThat(faults[fault].fault) &&
-      (!origin || origin->condition.empty())) {
+  if (NamesThat(faults[fault].fault) && !HasThat(faults, fault)) {
     return "`that` needs a `when`";
   }
   const std::optional<FaultWait>& wait = faults[fault].wait;
   if (!wait.has_value()) {
     return "";
+  }
+  if (wait->same_node && (!wait->follows || wait->condition.empty() ||
+                          fault == 0 || !HasThat(faults, fault - 1))) {
+    return "`member=that` needs `and when`, and a `when` in the line above";
   }
   if (HasTrait<kMayFollowHeal>(faults[fault].fault)) {
     return std::string(NameOf(faults[fault].fault)) + " needs an `at` line";

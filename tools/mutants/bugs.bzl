@@ -594,6 +594,8 @@ BUGS = [
     # A modest program beside a greedy one.
     _bug("neighbors/host_pays_for_callers", "//registry/node:actor_work.cc",
          "neighbor_keeps_calls"),
+    _bug("neighbors/nonce_opens_any_session", "//registry/state:state_machine.cc",
+         "intruder_is_refused apply_order"),
     _bug("neighbors/old_host_takes_actor_back", "//registry/actors:host_condition.cc",
          "untouched_calls_succeed calls_do_not_wait"),
     _bug("neighbors/slow_call_pays_on_a_busy_host", "//registry/actors:thread_shares.cc",

@@ -48,11 +48,11 @@ std::string RandomText(const sim::ScenarioFile& file) {
   for (const sim::RandomFaults& line : file.random) {
     count += line.count;
   }
-  return count == 0
-             ? ""
-             : absl::StrCat("  Random:  ",
-                            sim::FaultWords::Counted(count, "further fault"),
-                            " in each run; --story shows them\n");
+  return count == 0 ? ""
+                    : absl::StrCat(
+                          "  Random:  ",
+                          sim::FaultWords::Counted(count, "further fault"),
+                          " drawn for each run; --story shows which struck\n");
 }
 
 void FaultReport::Add(uint64_t seed, const sim::Strike& strike) {

@@ -51,6 +51,8 @@ MISSES = {
     "when joint Kill victim=that": "`when joint Crash victim=that`: its condition did",
     "when joint Kill victim=n1,n2": "`and Crash victim=n2`: the fault before it never",
     "when started after=9s Kill victim=that; heal 2s": "lasts beyond the heal",
+    "config nodes=1; at 1s ReplaceDisk victim=n1 kind=other_node": "no other node",
+    "when commit>=3 Freeze victim=that length=9s; heal 2s": "the heal cut it short",
     "at 1s EndFaults; at 2s Kill victim=n1": "it comes after EndFaults",
     "at 1s Intercept type=TimeoutNow from=n1 to=n2 length=1s": "no such message",
 }
@@ -67,6 +69,8 @@ REFUSED_WAITS = {
     "when joint": "expected the name of a fault",
     "when Kill victim=n1": "expected `when CONDITION",
     "and Kill victim=n1": "must follow",
+    "when started member=that Kill victim=n1": "`member=that` needs `and when`",
+    "when joint Kill victim=n1 after=1s": "before the fault's name",
     "at 1s Kill victim=that": "`that` needs a `when`",
     "at 1s Kill victim=n1; and Kill victim=that": "`that` needs a `when`",
     "random Kil": "did you mean Kill?",
@@ -288,6 +292,29 @@ class WaitTest(SimulateCase):
         again = self.simulate("--scenario=again", "--strict")
         self.assertEqual(*(re.search(r"digest \w+", one)[0] for one in (output, again)))
         self.simulate("--scenario=again", "--break=down member=n2")
+
+    def test_a_state_begins_on_time_while_no_node_runs(self):
+        self.scenario(
+            """at 1s Freeze victim=n1,n2,n3 length=2s; at 2s Kill victim=n3 length=500ms
+            when down from=2.2s ClockJump victim=n1 ahead=1us
+            expect never down until=1.999s; expect seen down from=2s until=2.001s""",
+            "--strict",
+        )
+
+    def test_a_crash_interrupts_a_stop_and_the_same_node_is_hit_again(self):
+        self.scenario(
+            """config leader=n2; at 1s Stop victim=n2 length=1s
+            at 1.1s Kill victim=n1
+            when transferring Power victim=that length=1s
+            and when started member=that Kill victim=that length=1s
+            expect seen down member=n2 from=2.5s; expect never down member=n1 from=1.2s""",
+            "--strict",
+        )
+
+    def test_a_fault_takes_over_the_wait_of_a_needless_one(self):
+        text = """config leader=n1; when role=leader Freeze victim=that length=1ms
+            and after=1s Kill victim=that length=1s; expect never down"""
+        self.assertNotIn("Pause", self.scenario(text, "--shrink", code=16).split("seed 0\n")[1].split("#")[0])
 
     def test_a_waiting_fault_shrinks(self):
         text = """config lying_disks=yes; workload writer; at 1s Freeze victim=n1 length=1ms

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "sim/rules/rules.h"
 #include "sim/scenario/scenario_text.h"
@@ -57,7 +58,9 @@ void ListFaults() {
       std::printf("  at 1s %s\n", facts.example);
       PrintWrapped("", kIndent, facts.description);
       PrintWrapped("", kIndent,
-                   "Fields: " + absl::StrJoin(sim::FieldsOf(kind), ", "));
+                   "Fields: " + absl::StrReplaceAll(
+                                    absl::StrJoin(sim::FieldsOf(kind), ", "),
+                                    {{"Reply|", "Reply| "}}));
     }
   }
 }

@@ -181,7 +181,7 @@ class RaftStepWriter {
     observers.nodes.on_step = [this](const sim::NodeObserver::Step& step) {
       OnStep(step);
     };
-    observers.nodes.on_end = [this](uint32_t node) {
+    observers.nodes.on_end = [this](sim::Instant /*at*/, uint32_t node) {
       if (const auto ended = running_.extract(node)) {
         Write(Line("stop").Node("node", ended.mapped().id));
       }

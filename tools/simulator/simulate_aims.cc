@@ -75,7 +75,7 @@ bool AllAimsStruck(const std::vector<sim::Count>& sums) {
                  missed.c_str());
   } else if (!any) {
     std::fputs(
-        "simulate: no counted fault struck after a condition; try more seeds\n",
+        "simulate: no `when` fault struck, or the runs did not count them\n",
         stderr);
   }
   return any && missed.empty();

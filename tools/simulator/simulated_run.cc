@@ -73,7 +73,7 @@ SimulatedRun::SimulatedRun(sim::Scenario scenario)
     matcher.OnStep(turn, raft::Time(step.at.value()), step.event, step.effects);
     if (std::holds_alternative<raft::Flush>(step.event)) turn = {};
   };
-  observers.nodes.on_end = [&](uint32_t node) {
+  observers.nodes.on_end = [&](sim::Instant /*at*/, uint32_t node) {
     turns.erase(node);
     const auto life = lives.extract(node);
     if (life.empty()) return;
@@ -126,10 +126,11 @@ class SimulatedRun::Playback {
     wanted_ = !turn.has_value() || observer_.on_turn(*turn, step.state);
   }
 
-  void OnEnd(uint32_t node) {
+  void OnEnd(sim::Instant at, uint32_t node) {
     const auto ended = processes_.extract(node);
     if (ended.empty() || !wanted_ || !observer_.on_end) return;
-    observer_.on_end(ended.mapped().builder->member(), Ending::kDied, now_);
+    observer_.on_end(ended.mapped().builder->member(), Ending::kDied,
+                     raft::Time(at.value()));
   }
 
   // A node on a failing disk tries to start many times a second.

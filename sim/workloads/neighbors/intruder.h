@@ -15,7 +15,7 @@
 #include "registry/client/member_connections.h"
 #include "registry/wire/command_codec.h"
 #include "sim/clients/program_workload.h"
-#include "sim/workloads/neighbors/neighbor.h"
+#include "sim/workloads/neighbors/loading_neighbor.h"
 
 namespace raregistry::sim {
 
@@ -62,6 +62,9 @@ class Intruder : public SimulatedClient {
   void Rest() override { rests_ = true; }
 
  private:
+  // It outlasts the run, so the intruder needs no keep-alives of its own.
+  static constexpr raft::Duration kLease = raft::Millis(20'000);
+
   struct Target {
     std::string registry;
     std::string key;
@@ -109,11 +112,49 @@ class Intruder : public SimulatedClient {
     }
   }
 
+  // Fills the fields without which a node would refuse it as invalid.
+  static void Complete(const Target& target, registry::Operation* operation) {
+    if (auto* open = std::get_if<registry::OpenSession>(operation)) {
+      open->ttl = kLease;
+    } else if (auto* host = std::get_if<registry::SetHost>(operation)) {
+      host->address = "intruder:1";
+    } else if (auto* change = std::get_if<registry::ChangeAccount>(operation)) {
+      *change = {kModestAccount, registry::RemoveAccount{}};
+    } else if (auto* take = std::get_if<registry::TakeMessages>(operation)) {
+      take->actors = {{target.key, 1}};
+    } else if (auto* end = std::get_if<registry::EndSession>(operation)) {
+      end->target = target.registration.pid.session;
+    } else if (auto* remove = std::get_if<registry::Unregister>(operation)) {
+      remove->any_owner = true;
+    } else if (auto* act = std::get_if<registry::ActFor>(operation)) {
+      act->what = registry::EndSession{};
+    }
+  }
+
+  // Half of the commands use its own session, so that their keys are checked.
+  registry::Command DrawCommand(const Target& target) {
+    registry::Command command{.operation =
+                                  AnyAlternative<registry::Operation>()};
+    registry::Operation& operation = command.operation;
+    std::visit([&](auto& one) { Aim(target, &one); }, operation);
+    Complete(target, &operation);
+    if (IsSessionless(operation)) {
+      return command;
+    }
+    const bool harmless_in_own =
+        std::holds_alternative<registry::SetHost>(operation) ||
+        std::holds_alternative<registry::EndProcess>(operation) ||
+        std::holds_alternative<registry::CreateRegistry>(operation);
+    const bool own = draws_.Chance(500'000) && !harmless_in_own;
+    command.session = own ? session_ : target.registration.pid.session;
+    command.sequence = registry::Sequence(
+        own ? ++last_sequence_ : draws_.LogUniform(1, 1'000'000));
+    command.acknowledged = command.sequence;
+    return command;
+  }
+
   registry::RequestBody DrawBody(const Target& target) {
-    const auto aim = [&](auto& request) { Aim(target, &request); };
-    const registry::SessionId session = target.registration.pid.session;
-    const registry::Sequence sequence(draws_.LogUniform(1, 1'000'000));
-    const uint64_t kind = draws_.Below(12);
+    const uint64_t kind = draws_.Below(16);
     if (kind == 0) {
       return registry::TransferRequest{};
     }
@@ -121,21 +162,20 @@ class Intruder : public SimulatedClient {
       return registry::ChangeMembersRequest{{{.node = host_->cluster->id(0)}}};
     }
     if (kind < 4) {
-      return registry::KeepAliveRequest{session, sequence, raft::Duration(0)};
+      return registry::KeepAliveRequest{
+          target.registration.pid.session,
+          registry::Sequence(draws_.LogUniform(1, 1'000'000)),
+          raft::Duration(0)};
     }
-    if (kind < 6) {
+    if (kind < 7) {
       auto read = AnyAlternative<registry::ReadOperation>();
-      std::visit(aim, read);
+      std::visit([&](auto& one) { Aim(target, &one); }, read);
       return registry::ReadRequest{read};
     }
-    registry::Command command{.operation =
-                                  AnyAlternative<registry::Operation>()};
-    std::visit(aim, command.operation);
-    if (!IsSessionless(command.operation)) {
-      command.session = session;
-      command.sequence = sequence;
-      command.acknowledged = sequence;
-    }
+    return RequestOf(DrawCommand(target));
+  }
+
+  static registry::RequestBody RequestOf(const registry::Command& command) {
     return registry::CommandRequest{raft::Bytes(EncodeCommand(command))};
   }
 
@@ -155,25 +195,44 @@ class Intruder : public SimulatedClient {
       return;
     }
     const size_t chosen = draws_.Below(names.keys.size());
-    const registry::ClientRequest request{
-        ++last_id_,
-        DrawBody({name, names.keys[chosen], names.registrations[chosen]})};
-    sent_[request.id] = request.body;
+    registry::ClientRequest request{++last_id_};
+    if (session_ == registry::SessionId()) {
+      request.body = RequestOf({.operation = registry::OpenSession{
+                                    "the-intruder-s-own-nonce", kLease}});
+    } else {
+      request.body =
+          DrawBody({name, names.keys[chosen], names.registrations[chosen]});
+      sent_[request.id] = request.body;
+    }
     connections_.Perform(registry::SendRequest{links_[node].first, request});
   }
 
-  // Its account may read the registries and their metadata. It may also open a
-  // new session.
-  static bool IsPermitted(const registry::RequestBody& body,
-                          const registry::ResponseBody& response) {
-    if (const auto* read = std::get_if<registry::ReadRequest>(&body)) {
-      return std::holds_alternative<registry::ListRegistries>(
-                 read->operation) ||
-             std::holds_alternative<registry::Metadata>(read->operation);
+  void OnResponse(const registry::ClientResponse& response) {
+    const registry::Error error = registry::ErrorOf(response.body);
+    const auto sent = sent_.extract(response.id);
+    if (sent.empty()) {
+      const auto* opened = std::get_if<registry::CommandReply>(&response.body);
+      session_ = opened == nullptr ? session_ : opened->session;
+      return;
     }
-    const auto* reply = std::get_if<registry::CommandReply>(&response);
-    return reply != nullptr && reply->session != registry::SessionId() &&
-           reply->session.value() == reply->revision.value();
+    if (error == registry::Error::kPermissionDenied) {
+      host_->violations->Judged("intruder_is_refused");
+    }
+    // Its account may read the registries and their metadata.
+    const auto* read = std::get_if<registry::ReadRequest>(&sent.mapped());
+    if (error != registry::Error::kOk ||
+        (read != nullptr &&
+         (std::holds_alternative<registry::ListRegistries>(read->operation) ||
+          std::holds_alternative<registry::Metadata>(read->operation)))) {
+      return;
+    }
+    const auto* body = std::get_if<registry::CommandRequest>(&sent.mapped());
+    host_->violations->Add(
+        Violation::Kind::kSafety, "intruder_is_refused",
+        (body == nullptr
+             ? raft::Describe(sent.mapped())
+             : raft::Describe(registry::DecodeCommand(body->command.view()))) +
+            " succeeds");
   }
 
   void OnClientEvent(const registry::ClientEvent& event) {
@@ -187,17 +246,7 @@ class Intruder : public SimulatedClient {
       });
     } else if (const auto* got =
                    std::get_if<registry::ResponseReceived>(&event)) {
-      const auto sent = sent_.extract(got->response.id);
-      if (sent.empty()) {
-        return;
-      }
-      host_->violations->Judged("intruder_is_refused");
-      if (registry::ErrorOf(got->response.body) == registry::Error::kOk &&
-          !IsPermitted(sent.mapped(), got->response.body)) {
-        host_->violations->Add(Violation::Kind::kSafety, "intruder_is_refused",
-                               raft::Describe(sent.mapped()) + " succeeds: " +
-                                   raft::Describe(got->response.body));
-      }
+      OnResponse(got->response);
     }
   }
 
@@ -211,6 +260,8 @@ class Intruder : public SimulatedClient {
   // For each node, the link and whether it is open.
   std::map<uint32_t, std::pair<registry::LinkId, bool>> links_;
   std::map<uint64_t, registry::RequestBody> sent_;
+  registry::SessionId session_;
+  uint64_t last_sequence_ = 0;
   uint64_t last_id_ = 0;
   uint64_t steps_ = 0;
   bool rests_ = false;
