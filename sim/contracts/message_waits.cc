@@ -8,6 +8,11 @@
 #include "absl/strings/str_cat.h"
 
 namespace raregistry::sim {
+namespace {
+
+constexpr int64_t kIgnoredAdviceUs = 10 * kSecond;
+
+}  // namespace
 
 void MessageWaits::Examine(const registry::StateMachine& state,
                            registry::ClusterTime time) {
@@ -69,7 +74,15 @@ void MessageWaits::Judge(const std::string& type, const std::string& key,
   const auto known = earlier.find(message.id);
   const Instant since = waits_[message.id] = std::max(
       known == earlier.end() ? now : known->second, hosts_->BusyAt(type, key));
-  if (now - since > calm_->longest_wait_us()) {
+  // After a failed start, a host that takes no messages may get the actor as
+  // the last resort. The leader takes it away only after it has ignored the
+  // advice.
+  const Instant broken_at = hosts_->BrokenAt(type, key);
+  const int64_t backoff_us =
+      broken_at != Instant() && now - broken_at < 3 * kIgnoredAdviceUs
+          ? kIgnoredAdviceUs
+          : 0;
+  if (now - since > calm_->longest_wait_us() + backoff_us) {
     violations_->Add(
         Violation::Kind::kLiveness, "messages_do_not_wait",
         absl::StrCat("message ", message.id.value(), " (", message.method,
