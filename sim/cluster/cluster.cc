@@ -423,7 +423,6 @@ void Cluster::EndTurn(uint32_t node) {
   if (IsChecked(node)) CheckBounds(node);
   if (StopsNow(node)) {
     ++effects_.clean_stops;
-    running.awaited.erase(Trigger::kHandOver);
     // If this job fails, a real host logs the error and still stops.
     if (const auto job = replica.LastDiskJob()) job().IgnoreError();
     if (DieIfDiskIsDead(node)) return;
@@ -574,6 +573,7 @@ void Cluster::Die(uint32_t node, bool power, int64_t down_us) {
   dying.inbox.clear();
   dying.turns.Die();
   dying.file_operations.reset();
+  if (dying.stop_told) dying.awaited.erase(Trigger::kHandOver);  // It struck.
   dying.stop_down_us.reset();
   dying.handing_over = false;
   if (!IsLost(node)) ScheduleRestart(node, down_us);

@@ -84,11 +84,6 @@ Strike FaultInjector::Aim(size_t fault) const {
     why = std::visit([this](const auto& one) { return WhyAltered(one, at_); },
                      planned);
   }
-  if (why.empty() && waiting_->that(fault).has_value() &&
-      at_.scheduler->now() + PlannedLengthUs(planned) >
-          Instant(plan_.heal_at_us)) {
-    why = "it began so late that the heal cut it short; set a later `heal`";
-  }
   return {.fault = fault,
           .leader = at_.cluster->leader(),
           .problem = why,
@@ -143,6 +138,14 @@ void FaultInjector::EndAll() {
 }
 
 void FaultInjector::Heal() {
+  for (Strike& strike : at_.strikes) {
+    if (!ended_early_ && strike.that.has_value() && strike.problem.empty() &&
+        strike.at_us + PlannedLengthUs(plan_.at(strike.fault)) >
+            plan_.heal_at_us) {
+      strike.problem =
+          "it began so late that the heal cut it short; set a later `heal`";
+    }
+  }
   EndAll();
   // Whoever leads when the first of them begins may not when the second does.
   lingering_ = plan_.lingering;

@@ -7,7 +7,6 @@
 namespace raregistry::sim {
 
 inline void Inject(const Crash& fault, Injection* at) {
-  at->ForgetHandOver(at->Resolve(fault.victim));
   at->cluster->Crash(at->MarkUnhealthy(fault.victim, fault.down_us),
                      fault.power, fault.down_us, fault.crashes_in_boot);
 }

@@ -73,10 +73,6 @@ class Injection {
   // Records, possibly later, that the fault which is beginning had no effect.
   OperatorClients::OnRefusal Withholder();
   uint32_t Arm(uint32_t node, Trigger trigger);
-  // A CleanStop has had its effect, even if a crash interrupts its hand-over.
-  void ForgetHandOver(uint32_t node) {
-    armed_.erase({node, Trigger::kHandOver});
-  }
   // Records that the faults which still wait for their trigger were withheld.
   void SettleArmed();
 

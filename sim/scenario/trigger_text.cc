@@ -116,6 +116,10 @@ absl::Status ReadWait(std::vector<Word>* words, const TimedFault* previous,
     }
   }
   wait.same_node = std::erase(condition, Word{"member", "that"}) > 0;
+  if (wait.same_node && condition.empty()) {
+    return absl::InvalidArgumentError(
+        "`member=that` needs another word, such as `started`");
+  }
   if (std::ranges::count(words->begin() + static_cast<ptrdiff_t>(name),
                          words->end(), "after", &Word::name) > 0) {
     return absl::InvalidArgumentError("write `after=` before the fault's name");

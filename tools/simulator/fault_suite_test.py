@@ -70,6 +70,7 @@ REFUSED_WAITS = {
     "when Kill victim=n1": "expected `when CONDITION",
     "and Kill victim=n1": "must follow",
     "when started member=that Kill victim=n1": "`member=that` needs `and when`",
+    "at 1s Kill victim=n1; and when member=that Kill victim=n1": "another word",
     "when joint Kill victim=n1 after=1s": "before the fault's name",
     "at 1s Kill victim=that": "`that` needs a `when`",
     "at 1s Kill victim=n1; and Kill victim=that": "`that` needs a `when`",
