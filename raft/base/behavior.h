@@ -139,6 +139,8 @@ class Behavior {
 
   // A candidate repeats its vote request to a voter that has missed it.
   bool repeats_vote_requests() const { return release_ >= Release::k1_8; }
+  // An offer to a host that runs no messages counts as advice to hand over.
+  bool urges_hosts_without_threads() const { return release_ >= Release::k1_8; }
 
  private:
   Release release_ = kCurrentRelease;

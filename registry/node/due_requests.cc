@@ -283,13 +283,21 @@ class DueRequests::Examination {
     for (Host* host : hosts_) {
       if (host->request->asked.session == holder->pid().session &&
           Admits(host->allowance, first.crashes())) {
-        if (Waited(first) >= kOldHostPatience) Urge(first);
+        if (Waited(first) >= PatienceWith(*host->request)) Urge(first);
         return Offer(host, {key, holder->pid(), holder->revision()});
       }
     }
     if (overdue_.size() < view_.Batch(kTakenActorsMax)) {
       NoteIfOverdue(key, first, *holder);
     }
+  }
+
+  raft::Duration PatienceWith(const Request& request) const {
+    const DueActors::Host& host = request.asked.host;
+    return host.threads == DueActors::Threads::kNone &&
+                   view_.raft.config().behavior.urges_hosts_without_threads()
+               ? host.patience
+               : kOldHostPatience;
   }
 
   // After an outage, the holder first gets its chance.
