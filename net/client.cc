@@ -2,8 +2,12 @@
 
 #include <sys/random.h>
 
+#include <algorithm>
 #include <atomic>
+#include <charconv>
 #include <condition_variable>
+#include <cstdio>
+#include <cstdlib>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -66,7 +70,32 @@ registry::CallResult AwaitResult(Start start) {
 
 }  // namespace
 
+absl::StatusOr<raft::ClusterId> ClusterIdOfEnvironment() {
+  // `docker run --env-file` keeps quotation marks.
+  constexpr std::string_view kPadding = " \t\r\n\"'";
+  const char* const variable = std::getenv("RAREGISTRY_CLUSTER_ID");
+  std::string_view text = variable == nullptr ? "" : variable;
+  text.remove_prefix(std::min(text.find_first_not_of(kPadding), text.size()));
+  text = text.substr(0, text.find_last_not_of(kPadding) + 1);
+  if (text.empty()) return raft::ClusterId();
+  if (text.starts_with("0x") || text.starts_with("0X")) text.remove_prefix(2);
+  uint64_t id = 0;
+  const char* const end = text.data() + text.size();
+  if (text.size() == 16 &&
+      std::from_chars(text.data(), end, id, 16).ptr == end && id != 0) {
+    return raft::ClusterId(id);
+  }
+  return absl::InvalidArgumentError(
+      "RAREGISTRY_CLUSTER_ID must be the 16 hexadecimal digits that "
+      "`registryctl status --output=json` prints as `cluster`");
+}
+
 registry::ClientOptions WithEntropy(registry::ClientOptions options) {
+  if (!options.cluster.has_value() && options.bound_to == nullptr) {
+    // A mistyped ID must match no cluster, instead of any.
+    options.cluster =
+        ClusterIdOfEnvironment().value_or(raft::ClusterId(UINT64_MAX));
+  }
   if (options.nonce.empty()) options.nonce = RandomNonce();
   if (options.seed == 0) options.seed = RandomNumber();
   if (options.name.empty()) options.name = DisplayName(options.identity);
@@ -102,6 +131,9 @@ AsyncClient::AsyncClient(EventLoop* loop, registry::ClientOptions options,
         CHECK(!node.empty());
         if (node.mapped()) node.mapped()(result);
       });
+  link_.SetWarned([](const std::string& text) {
+    std::fprintf(stderr, "raregistry: warning: %s\n", text.c_str());
+  });
   const absl::Status started = transport_.Start(&turns_);
   CHECK(started.ok());  // it listens nowhere
 }

@@ -24,6 +24,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/status/statusor.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/tcp_transport.h"
 #include "raft/base/types.h"
@@ -31,8 +32,11 @@
 
 namespace raregistry::net {
 
+// RAREGISTRY_CLUSTER_ID, or 0 if it is not set.
+absl::StatusOr<raft::ClusterId> ClusterIdOfEnvironment();
+
 // `options` with a nonce and a seed from the system's entropy, where they are
-// empty and 0, and with the default leader check.
+// empty and 0, with the default leader check, and with ClusterIdOfEnvironment.
 registry::ClientOptions WithEntropy(registry::ClientOptions options);
 
 // For asking one member alone: no session, no other endpoint.

@@ -63,7 +63,8 @@ void World::AddWorkloads() {
       .state = std::bind_front(&ClusterChecker::state, &checker_),
       .enabled = scenario_.steps,
       .calls = observers_.calls,
-      .distance = scenario_.config.distance};
+      .distance = scenario_.config.distance,
+      .cluster_checks = scenario_.config.cluster_checks};
   programs_ = std::make_unique<WorkloadSet>(std::move(context), &scenario_,
                                             &cluster_, &checker_, &narrator_);
   if (scenario_.config.program_links) injector_.SetLinksUpTo(spare_);

@@ -76,6 +76,7 @@ WorkloadOptions WorkloadOptionsOf(const Scenario& scenario) {
       .degraded_sync_us =
           scenario.workloads.empty() ? config.degraded_sync_us : 0,
       .distance = config.distance,
+      .cluster_checks = config.cluster_checks,
       .page_items = config.bounds.node.page_items,
       .page_bytes = config.bounds.node.page_bytes};
   for (uint32_t i = 0; i < config.nodes; ++i) {

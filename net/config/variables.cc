@@ -41,12 +41,19 @@ Environment ReadEnvironment() {
 }
 
 std::vector<std::string> ClientVariables() {
-  return {"RAREGISTRY_CLUSTER",       "RAREGISTRY_ENDPOINTS",
-          "RAREGISTRY_LISTEN",        "RAREGISTRY_MACHINE",
-          "RAREGISTRY_MUTUAL_TLS",    "RAREGISTRY_PLAINTEXT",
-          "RAREGISTRY_PROGRAM",       "RAREGISTRY_RELAYED_CALLS",
-          "RAREGISTRY_SECRET",        "RAREGISTRY_SECRET_FILE",
-          "RAREGISTRY_TAKE_MESSAGES", "RAREGISTRY_TLS"};
+  return {"RAREGISTRY_CLUSTER",
+          "RAREGISTRY_CLUSTER_ID",
+          "RAREGISTRY_ENDPOINTS",
+          "RAREGISTRY_LISTEN",
+          "RAREGISTRY_MACHINE",
+          "RAREGISTRY_MUTUAL_TLS",
+          "RAREGISTRY_PLAINTEXT",
+          "RAREGISTRY_PROGRAM",
+          "RAREGISTRY_RELAYED_CALLS",
+          "RAREGISTRY_SECRET",
+          "RAREGISTRY_SECRET_FILE",
+          "RAREGISTRY_TAKE_MESSAGES",
+          "RAREGISTRY_TLS"};
 }
 
 std::vector<std::string> WarningsOfVariables(
@@ -58,7 +65,11 @@ std::vector<std::string> WarningsOfVariables(
   }
   std::vector<std::string> warnings;
   for (const auto& [name, value] : environment) {
-    if (std::ranges::count(read, name) > 0 || IsOfKubernetes(name)) continue;
+    // A node may share its environment with clients.
+    if (std::ranges::count(read, name) > 0 || IsOfKubernetes(name) ||
+        name == "RAREGISTRY_CLUSTER_ID") {
+      continue;
+    }
     std::string ending = absl::AsciiStrToUpper(name.substr(kPrefix.size()));
     if (ending == "MTLS") ending = "MUTUAL_TLS";  // although TLS is closer
     const std::optional<std::string> meant = registry::Closest(ending, endings);

@@ -83,6 +83,7 @@ void MemberSurvey::BeginRound(const std::string& secret, Viewer* viewer) {
     if (client == nullptr) client = std::move(reusable[member.client_address]);
     if (client == nullptr) {
       registry::ClientOptions options = OneMember(member.client_address);
+      options.cluster = raft::ClusterId();  // The variable is for clients.
       options.name = "status-page";
       client = std::make_unique<AsyncClient>(loop_, std::move(options), gate_,
                                              [secret] { return secret; });

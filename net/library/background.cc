@@ -440,6 +440,10 @@ void Background::On(const registry::ServerHangs& hangs) {
   }
 }
 
+void Background::On(const registry::EndpointsDisagree& warning) {
+  report_(Problem(Code::kInvalid, "Warning: " + warning.text + "."));
+}
+
 absl::StatusOr<std::string> Background::ListenAt(const std::string& where) {
   const auto before = addresses_.find(where);
   if (before != addresses_.end()) return before->second;

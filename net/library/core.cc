@@ -86,10 +86,13 @@ Core::Core(Settings settings)
       .cluster_folder = memory_ == nullptr ? folder : "",
       .calls_folder = memory_ == nullptr || policy->mutual_tls ? folder : "",
       .policy = *policy};
+  registry::ClientOptions client =
+      ClientOptionsOf(settings_, std::move(endpoints));
+  if (memory_ != nullptr) client.cluster = raft::ClusterId();
   try {
     background_ = std::make_unique<Background>(
         registry::ProgramOptions{
-            .client = ClientOptionsOf(settings_, std::move(endpoints)),
+            .client = std::move(client),
             .actors = {.lease = raft::Millis(settings_.actor_lease_ms),
                        .host_crashes_max = settings_.max_host_crashes,
                        .reports = true}},

@@ -36,6 +36,7 @@ registry::ClientOptions ClientOptionsOf(const Settings& settings,
   options.life = net::OwnLife();
   options.identity = net::OwnIdentity(settings.identity);
   options.read_identities = true;
+  options.compares_endpoints = true;
   return net::WithEntropy(std::move(options));
 }
 
@@ -102,6 +103,9 @@ Answer CheckSettings(const Settings& settings,
                                          "RAREGISTRY_TLS) is unusable: ",
                                          usable.message(), ".")));
     }
+  }
+  if (const auto id = net::ClusterIdOfEnvironment(); !id.ok()) {
+    return Problem(Code::kInvalid, absl::StrCat(id.status().message(), "."));
   }
   if (settings.secret.empty()) {
     const absl::Status usable = net::ReadSecretOfEnvironment().status();

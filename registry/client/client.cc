@@ -104,6 +104,7 @@ void Client::OnEvent(const raft::Tick& event, ClientEffects* effects) {
   ExpireLinks(effects);
   if (closed_) return;
   check_.OnTick(LeaderLink(), &last_link_, &last_request_, effects);
+  if (survey_.NextDeadline() <= now_) ContinueSurvey(effects);
 }
 
 void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
@@ -123,11 +124,13 @@ void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
   if (IsGraceLane(*lane)) {
     for (const SessionState& session : sessions_) TellGrace(session, effects);
   }
+  SurveyAfterOpening(lane, effects);
 }
 
 void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
   TakeProbe(event.link);
   check_.OnClosed(LeaderLink(), event.link, effects);
+  survey_.OnClosed(event, effects);
   for (LaneState& one : lanes_) one.route.OnSpareClosed(event.link);
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
@@ -142,6 +145,7 @@ void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
   } else {
     lane->route.OnHint(now_, hint);
   }
+  lane->failed = true;
   NarrowWindow(lane);
   if (IsGraceLane(*lane)) OnGraceLinkClosed();
   CutOffAttempts(lane, effects);
@@ -151,7 +155,7 @@ void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) {
     if (check_.Owns(event.link)) OnLeaderNamed(event, effects);
-    return;
+    return survey_.OnResponse(now_, event, effects);
   }
   if (auto* failure = std::get_if<Failure>(&event.response.body);
       failure != nullptr &&
@@ -323,6 +327,7 @@ void Client::OnEvent(StartCall&& event, ClientEffects* effects) {
 void Client::OnEvent(const CloseClient&, ClientEffects* effects) {
   closed_ = true;
   check_.Close(effects);
+  survey_.EndRound(effects);
   while (!calls_.empty()) {
     GiveUp(calls_.begin()->first, Error::kUnavailable, "the client was closed",
            effects);
@@ -545,8 +550,7 @@ void Client::ExpireCalls(ClientEffects* effects) {
 }
 
 std::string Client::trouble() const {
-  std::string text;
-  if (!trouble_.empty()) text = "last seen: " + trouble_;
+  std::string text = trouble_.empty() ? "" : "last seen: " + trouble_;
   // A member that answers knows more than a dead one that does not.
   if (!refusal_.empty() && refusal_ != trouble_) {
     text += "; before that: " + refusal_;
@@ -576,7 +580,8 @@ size_t Client::entries() const {
 
 raft::Time Client::NextDeadline() const {
   if (closed_) return raft::Time::Never();
-  raft::Time next = std::min(MembersDue(), check_.NextDeadline(LeaderLink()));
+  raft::Time next = std::min({MembersDue(), check_.NextDeadline(LeaderLink()),
+                              survey_.NextDeadline()});
   for (const SessionState& session : sessions_) {
     next = std::min(next, KeepAliveDue(session));
   }

@@ -42,6 +42,7 @@
 #include "registry/client/client_options.h"
 #include "registry/client/client_route.h"
 #include "registry/client/leader_check.h"
+#include "registry/client/node_survey.h"
 #include "registry/client/round_trip.h"
 #include "registry/protocol/command.h"
 #include "registry/protocol/protocol.h"
@@ -119,6 +120,7 @@ class Client {
   // How long the member itself may wait before it answers.
   static raft::Duration PatienceOf(const ReadRequest* read);
   raft::FoundingId founding() const { return founding_; }
+  const NodeSurvey& survey() const { return survey_; }
   const ClientOptions& options() const { return options_; }
 
  private:
@@ -198,7 +200,7 @@ class Client {
     size_t patient = 0;              // of them, those that the member may keep
     absl::btree_set<CallId> others;  // but commands
     ByteWindow bytes;
-    raft::Time last_answer;  // or part of one
+    raft::Time last_answer;                     // or part of one
     std::optional<raft::Time> receiving_since;  // an incomplete response
     // A large transfer has advanced, and counts as stalled only from then on.
     raft::Time advancing_until;
@@ -211,7 +213,9 @@ class Client {
     bool blank = false;  // its member named no cluster, and this client has one
     bool known = false;  // its member has taken the secret of this link
     bool stale = false;  // ... and does not any more, or never did
-    raft::Time once_until;  // no other link because of that before this time
+    bool failed = false;     // since a link last opened
+    bool displaced = false;  // by a failure, to a member that may be distant
+    raft::Time once_until;   // no other link because of that before this time
     std::optional<Leave> leave;
     std::optional<Detour> detour;
     std::pair<raft::Term, uint32_t> probes;  // in the detours of that term
@@ -311,6 +315,8 @@ class Client {
   void AskForMembers(ClientEffects* effects);
   void OnMembers(const ClientResponse& response);
   raft::Time MembersDue() const;
+  void SurveyAfterOpening(LaneState* lane, ClientEffects* effects);
+  void ContinueSurvey(ClientEffects* effects);
   LeaderCheck::Leader LeaderLink() const;
   void OnLeaderNamed(const ResponseReceived& event, ClientEffects* effects);
   void PumpCalls(LaneState* lane, ClientEffects* effects);
@@ -402,6 +408,8 @@ class Client {
   LinkId last_link_;
   std::vector<LaneState> lanes_;  // by Lane
   LeaderCheck check_;
+  NodeSurvey survey_;
+  bool compared_ = false;  // the endpoints
   RoundTrip round_trip_;
   bool releases_early_ = false;
   raft::Time bypass_at_;          // the earliest time for BypassResponses

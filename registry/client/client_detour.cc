@@ -87,6 +87,7 @@ Client::LaneState* Client::TakeProbe(LinkId link) {
 }
 
 void Client::OnProbeOpened(const LinkOpened& event, ClientEffects* effects) {
+  survey_.OnOpened(now_, event, founding_, &last_request_, effects);
   if (check_.Owns(event.link)) {
     if (event.founding != founding_) return check_.Close(effects);
     return check_.Ask(LeaderLink(), event.link, ++last_request_, effects);

@@ -66,6 +66,7 @@ enum class WrongAddress : uint8_t {
   kNoMember,      // something else answers
   kOverheard,     // the secret would go there in clear text
   kFull,          // the member has reached its limit on connections
+  kNotNamed,      // it does not state the ID in ClientOptions::cluster
 };
 // What Client::trouble says after the address of such a member.
 inline constexpr std::string_view kNodeIsFull =
@@ -75,7 +76,8 @@ struct LinkClosed {
   static constexpr std::string_view kName = "LinkClosed";
   LinkId link;
   WrongAddress wrong = WrongAddress::kNone;
-  std::string limit = {};  // with kFull
+  std::string limit = {};       // with kFull
+  raft::ClusterId stated = {};  // with kNotNamed
   bool operator==(const LinkClosed&) const = default;
   template <typename F>
   void Fields(F&& f) const {
@@ -207,9 +209,16 @@ struct NamesRemoved {
   bool operator==(const NamesRemoved&) const = default;
   RAREGISTRY_FIELDS(session, removals)
 };
-struct ClientEffect
-    : std::variant<OpenLink, CloseLink, SendRequest, CallDone, SessionOpened,
-                   SessionLost, ClusterReplaced, NamesRemoved> {
+// A warning for the user; see ClientOptions::compares_endpoints.
+struct EndpointsDisagree {
+  static constexpr std::string_view kName = "EndpointsDisagree";
+  std::string text;
+  bool operator==(const EndpointsDisagree&) const = default;
+  RAREGISTRY_FIELDS(text)
+};
+struct ClientEffect : std::variant<OpenLink, CloseLink, SendRequest, CallDone,
+                                   SessionOpened, SessionLost, ClusterReplaced,
+                                   NamesRemoved, EndpointsDisagree> {
   RAREGISTRY_DECLARE_VARIANT(ClientEffect);
 };
 using ClientEffects = std::vector<ClientEffect>;

@@ -52,6 +52,7 @@ void Client::OnRefusal(LaneState* lane, const Failure& failure,
     // A blank member may found another cluster, which only a new hello tells.
     lane->leave = Leave{until, {}};
   }
+  lane->failed |= lane->leave.has_value();
 }
 
 // A link sends its secret only once, when it opens. Without this check:
@@ -203,6 +204,7 @@ void Client::DropLink(LaneState* lane, const std::string& hint,
   effects->push_back(CloseLink{lane->route.link()});
   // `leave` is set if the member refused. Otherwise the link has failed.
   const bool dead = !lane->leave.has_value();
+  lane->failed |= dead;
   lane->leave.reset();
   if (hint.empty()) {
     if (dead) lane->route.NoteUnreachable(lane->route.address());

@@ -91,6 +91,8 @@ void ClientLink::Notify(const ClientEffect& notice) {
     if (opened_) opened_(opened->session);
   } else if (const auto* lost = std::get_if<SessionLost>(&notice)) {
     if (lost_) lost_(lost->session);
+  } else if (const auto* warning = std::get_if<EndpointsDisagree>(&notice)) {
+    if (warned_) warned_(warning->text);
   }
 }
 

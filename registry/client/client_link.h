@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "raft/base/types.h"
@@ -45,6 +46,9 @@ class ClientLink : public TransportHandler {
   void SetCompletion(Completion completion);
   void SetSessionOpened(SessionChanged opened);
   void SetSessionLost(SessionChanged lost);
+  void SetWarned(std::function<void(const std::string&)> warned) {
+    warned_ = std::move(warned);
+  }
 
   // Starts a call; its completion comes once, from a later part of this turn or
   // from a later turn. `deadline` is absolute.
@@ -92,6 +96,7 @@ class ClientLink : public TransportHandler {
   Completion completion_;
   SessionChanged opened_;
   SessionChanged lost_;
+  std::function<void(const std::string&)> warned_;
   Observer observer_;
   ClientWitness* witness_ = nullptr;
 };

@@ -206,6 +206,31 @@ TEST_F(ClientLinkTest, RefusesAMemberOfAnotherCluster) {
   EXPECT_TRUE(transport.sent[second].empty());
 }
 
+class NamedClusterTest : public ClientLinkTest {
+ protected:
+  NamedClusterTest() : ClientLinkTest(Named()) {}
+  static ClientOptions Named() {
+    ClientOptions options = Options();
+    options.cluster = raft::ClusterId(5);
+    return options;
+  }
+};
+
+TEST_F(NamedClusterTest, RefusesAnotherIdOrNoneFromTheStart) {
+  size_t dials = 1;
+  for (const uint64_t stated : {6, 0, 5}) {
+    while (transport.dialled.size() < dials) link.OnTime(link.NextDeadline());
+    const ConnectionId id(dials++);
+    link.OnOpened(id);
+    Deliver(id, HelloFrame(stated));
+    link.OnTurnEnd();
+    EXPECT_EQ(link.Owns(id), stated == 5);
+    EXPECT_EQ(transport.sent[id].empty(), stated != 5);
+  }
+  EXPECT_NE(link.client().trouble().find("RAREGISTRY_CLUSTER_ID"),
+            std::string::npos);
+}
+
 TEST_F(ClientLinkTest, ClosesOnWhatItDoesNotUnderstand) {
   std::string unknown;
   raft::AppendFrame(raft::FrameType::kPeer, "payload", &unknown);

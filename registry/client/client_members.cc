@@ -146,6 +146,52 @@ void Client::OnMembers(const ClientResponse& response) {
   for (LaneState& lane : lanes_) lane.route.Learn(addresses);
 }
 
+// Commands go to the leader wherever it is, so only reads can be displaced.
+void Client::SurveyAfterOpening(LaneState* lane, ClientEffects* effects) {
+  if (!std::exchange(compared_, true) && options_.compares_endpoints &&
+      options_.endpoints.size() > 1 &&
+      options_.cluster.value_or(raft::ClusterId()) == raft::ClusterId()) {
+    survey_.Compare(now_, options_.endpoints, lane->route.address(),
+                    &last_link_, effects);
+  }
+  lane->displaced = std::exchange(lane->failed, false) &&
+                    (lane->role == Lane::kRead || lane->role == Lane::kWatch) &&
+                    options_.leader_check > raft::Duration() &&
+                    lane->route.dial_took() > NodeSurvey::kNear &&
+                    lane->route.addresses().size() > 1;
+  if (lane->displaced) survey_.OnMoved(now_);
+}
+
+void Client::ContinueSurvey(ClientEffects* effects) {
+  const bool begins = !survey_.in_round();
+  survey_.EndRound(effects);
+  std::vector<std::string> addresses;
+  for (LaneState& lane : lanes_) {
+    lane.displaced &= lane.route.link() != LinkId();
+    if (!lane.displaced) continue;
+    if (begins) {
+      if (addresses.empty()) addresses = lane.route.addresses();
+      addresses.push_back(lane.route.address());
+      continue;
+    }
+    const NodeSurvey::Advice advice = survey_.Advise(lane.route.address());
+    lane.displaced = advice.keep_looking;
+    // A read is simply repeated, but a large response would start over.
+    const auto stays = [&](const auto& call) {
+      return call.second.lane == lane.role && IsAboutCluster(call.second.body);
+    };
+    if (!advice.nearer.empty() && lane.route.Ready(now_) && !lane.leave &&
+        !lane.receiving_since && std::ranges::none_of(calls_, stays)) {
+      lane.leave = Leave{now_, advice.nearer};
+      lane.displaced = false;
+      survey_.OnReturned(now_);
+    }
+    if (lane.displaced) survey_.ScheduleRound(now_);
+  }
+  if (!addresses.empty())
+    survey_.Measure(now_, addresses, &last_link_, effects);
+}
+
 LeaderCheck::Leader Client::LeaderLink() const {
   const LaneState& lane = command_lane();
   const raft::Time since = lane.outstanding.empty()

@@ -78,7 +78,8 @@ struct ClientOptions {
   bool appends_shortage = false;
   // When the leader has been silent for this long, the client asks other
   // members who leads (LeaderCheck). After half as long, a dial is joined by
-  // one to the next endpoint. 0 means never. If unset, the host decides.
+  // one to the next endpoint. 0 means never, and also that reads never return
+  // to a near node (NodeSurvey). If unset, the host decides.
   std::optional<raft::Duration> leader_check = {};
   // May use the connections that a full node keeps in reserve. Programs do not.
   bool is_operator = false;
@@ -88,6 +89,12 @@ struct ClientOptions {
   // in the unknown IDs. The clients of one thread may share the IDs, which
   // outlive them. The state machine never reads them.
   ClusterIds* bound_to = nullptr;
+  // The client refuses every node that does not state this ID. 0 means that the
+  // first node to respond decides. If unset, the host decides.
+  std::optional<raft::ClusterId> cluster = {};
+  // Unless `cluster` has an ID, the client compares its endpoints once, and
+  // emits EndpointsDisagree for each that leads to another cluster.
+  bool compares_endpoints = false;
 
   bool operator==(const ClientOptions&) const = default;
 };

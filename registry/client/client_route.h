@@ -24,6 +24,8 @@ struct OpenLink {
   LinkId link;
   std::string address;
   bool probe = false;  // no request waits for it; see client_detour.cc
+  // The hello names neither a cluster nor an account, so any node responds.
+  bool only_identifies = false;
   bool operator==(const OpenLink&) const = default;
   RAREGISTRY_FIELDS(link, address)
 };
@@ -84,6 +86,7 @@ class ClientRoute {
   std::vector<std::string> addresses() const;
   // Whether the link, or the last one, leads to one of those.
   bool learned() const { return from_learned_; }
+  raft::Duration dial_took() const { return dial_took_; }
   // Dials this member first, if nobody else was tried yet.
   void Prefer(const std::string& address);
   // The next dial, or spare dial, if one is due; takes `link` as its id.

@@ -20,6 +20,7 @@ constexpr size_t kLargeResponseBytes = 1 << 10;
 struct MemberConnections::Connection {
   ConnectionId id;
   LinkId link;
+  bool only_identifies = false;
   bool hello_received = false;
   WrongAddress wrong = WrongAddress::kNone;
   std::string limit;    // see LinkClosed
@@ -36,6 +37,7 @@ MemberConnections::MemberConnections(const ClientOptions& options,
       is_operator_(options.is_operator),
       name_(TruncatedAtCharacter(options.name, kIdentityFieldBytesMax)),
       bound_to_(options.bound_to),
+      named_(options.cluster.value_or(raft::ClusterId())),
       transport_(transport),
       happened_(std::move(happened)) {}
 
@@ -47,6 +49,7 @@ void MemberConnections::Perform(const OpenLink& open) {
   auto connection = std::make_unique<Connection>();
   connection->id = transport_->Connect(open.address);
   connection->link = open.link;
+  connection->only_identifies = open.only_identifies;
   links_.emplace(open.link, connection->id);
   const ConnectionId id = connection->id;
   connections_.emplace(id, std::move(connection));
@@ -77,13 +80,16 @@ void MemberConnections::Perform(const SendRequest& send) {
 void MemberConnections::OnOpened(ConnectionId id) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  std::optional<std::string> secret = transport_->SecretFor(id);
+  const bool only_identifies = it->second->only_identifies;
+  std::optional<std::string> secret =
+      only_identifies ? "" : transport_->SecretFor(id);
   if (!secret.has_value()) {
     it->second->wrong = WrongAddress::kOverheard;
     return Refuse(id);
   }
   raft::Hello hello;
-  hello.cluster = cluster_;
+  // A node hangs up on the ID of another cluster, without stating its own.
+  if (!only_identifies && named_ == raft::ClusterId()) hello.cluster = cluster_;
   hello.boot = boot_;
   hello.role =
       is_operator_ ? raft::ClientRole::kOperator : raft::ClientRole::kProgram;
@@ -156,6 +162,10 @@ bool MemberConnections::OnHello(Connection* connection,
     return false;
   }
   connection->ids = {hello.cluster, hello.introduction.cluster};
+  if (named_ != raft::ClusterId() && hello.cluster != named_) {
+    connection->wrong = WrongAddress::kNotNamed;
+    return false;
+  }
   if (!MayUse(connection)) return false;
   if (cluster_ == raft::ClusterId()) cluster_ = hello.cluster;
   if (hello.cluster != cluster_) {
@@ -196,8 +206,10 @@ void MemberConnections::Refuse(ConnectionId id) {
 void MemberConnections::OnClosed(ConnectionId id) {
   const auto it = connections_.find(id);
   if (it == connections_.end()) return;
-  const LinkClosed closed{it->second->link, it->second->wrong,
-                          it->second->limit};
+  const LinkClosed closed{
+      it->second->link, it->second->wrong, it->second->limit,
+      it->second->wrong == WrongAddress::kNotNamed ? it->second->ids.cluster
+                                                   : raft::ClusterId()};
   links_.erase(closed.link);
   connections_.erase(it);
   happened_(closed);

@@ -68,6 +68,7 @@ class MemberConnections {
   const bool is_operator_;
   const std::string name_;
   ClusterIds* const bound_to_;
+  const raft::ClusterId named_;  // see ClientOptions::cluster
   Transport* const transport_;
   const Happened happened_;
   // The cluster of the first member that sent a hello. Endpoints of other

@@ -1,5 +1,7 @@
 #include "registry/client/trouble_text.h"
 
+#include "absl/strings/str_cat.h"
+
 namespace raregistry::registry {
 
 std::string TroubleWith(const std::string& address, const LinkClosed& closed) {
@@ -14,6 +16,10 @@ std::string TroubleWith(const std::string& address, const LinkClosed& closed) {
              "address of a member in `cluster`";
     case WrongAddress::kOtherCluster:
       return address + " belongs to another cluster than the other endpoints";
+    case WrongAddress::kNotNamed:
+      return absl::StrCat(address, " has the cluster ID ",
+                          absl::Hex(closed.stated.value(), absl::kZeroPad16),
+                          ", but RAREGISTRY_CLUSTER_ID names another cluster");
     case WrongAddress::kNoMember:
       return "what answers at " + address + " is no member of a registry";
     case WrongAddress::kOverheard:

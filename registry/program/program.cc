@@ -158,6 +158,8 @@ void Program::OnClientEffects(CallId started, ProgramEffects* effects) {
       views_.OnOtherCluster();
     } else if (auto* removed = std::get_if<NamesRemoved>(&effect)) {
       for_names_.emplace_back(std::move(*removed));
+    } else if (auto* warning = std::get_if<EndpointsDisagree>(&effect)) {
+      effects->push_back(std::move(*warning));
     }
     // Sessions are looked at: SeeSessions.
   }

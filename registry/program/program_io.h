@@ -281,14 +281,15 @@ struct ProgramEnded {
 
 // A SessionSeen precedes the effects that result from it.
 struct ProgramEffect
-    : std::variant<
-          OpenLink, CloseLink, SendRequest, OpenHost, CloseHost, SendMessage,
-          AnswerMessage, SessionSeen, NameHeld, NameLost, RequestCompleted,
-          MessageDone, NameQueued, RunMessage, TakeBack, Listen, JudgeProgram,
-          ViewResponse, RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
-          ProgramEnded, ActorHostChanged, RunBatch, RunStop, SetActorLink,
-          SendActorRequest, RecallBatch, InspectHandlers, ActorReport,
-          SubscriptionChanged, CallerCongested, InspectServers, ServerHangs> {
+    : std::variant<OpenLink, CloseLink, SendRequest, OpenHost, CloseHost,
+                   SendMessage, AnswerMessage, SessionSeen, NameHeld, NameLost,
+                   RequestCompleted, MessageDone, NameQueued, RunMessage,
+                   TakeBack, Listen, JudgeProgram, ViewResponse,
+                   RegistrationGone, ViewHindered, ViewOver, ProgramLeaves,
+                   ProgramEnded, ActorHostChanged, RunBatch, RunStop,
+                   SetActorLink, SendActorRequest, RecallBatch, InspectHandlers,
+                   ActorReport, SubscriptionChanged, CallerCongested,
+                   InspectServers, ServerHangs, EndpointsDisagree> {
   RAREGISTRY_DECLARE_VARIANT(ProgramEffect);
 };
 using ProgramEffects = std::vector<ProgramEffect>;

@@ -59,6 +59,7 @@ struct ClientContext {
   std::function<void(const std::string& line)> narrator;  // May be null.
   std::function<void(const ShownCall&)> calls;            // Likewise.
   Distance distance = {};
+  bool cluster_checks = false;
   int64_t pause_max_us = INT64_MAX;  // between two actions of a RequestProgram
   std::set<Process> active = {};     // These have taken an action.
   std::set<Process> hit = {};        // These have not noticed their fault yet.

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 
+#include "registry/client/client_options.h"
 #include "registry/protocol/protocol.h"
 
 namespace raregistry::sim {
@@ -22,6 +23,14 @@ inline registry::MemberStatus MemberAt(uint32_t node) {
   return {.node = {.slot = static_cast<uint8_t>(node + 1), .incarnation = 1},
           .peer_address = PeerAddress(node),
           .client_address = ClientAddress(node)};
+}
+
+// The client either names its cluster, or compares its endpoints.
+inline void DrawClusterCheck(registry::ClientOptions* options) {
+  options->compares_endpoints = true;
+  if (options->seed % 2 == 0) {
+    options->cluster = kClusterId;
+  }
 }
 
 }  // namespace raregistry::sim

@@ -121,6 +121,7 @@ void Workload::Begin(uint32_t client) {
   DrawLimits(options_, &draws, &options);
   options_.distance.Adapt(&options);
   options.seed = draws.Next();
+  if (options_.cluster_checks) DrawClusterCheck(&options);
   if (options_.accounts) {
     std::string secret =
         SecretOfClient(options_.seed, client, born.self.life());

@@ -51,6 +51,7 @@ struct WorkloadOptions {
   bool accounts = false;         // clients have secrets
   int64_t degraded_sync_us = 0;  // see WorldConfig
   Distance distance;
+  bool cluster_checks = false;
   uint64_t page_items = UINT64_MAX;  // see registry::Limits
   uint64_t page_bytes = registry::kLookupBytesMax;
 };

@@ -37,6 +37,7 @@ void ClientContract::OnClientStep(const registry::Client& client,
     OnStart(client, *start);
   } else if (const auto* link = std::get_if<registry::LinkOpened>(&event)) {
     met_old_release_ |= link->version < raft::kNewestVersion;
+    foundings_.insert(link->founding);
   } else if (const auto* got =
                  std::get_if<registry::ResponseReceived>(&event)) {
     OnResponse(got->response);
@@ -48,6 +49,10 @@ void ClientContract::OnClientStep(const registry::Client& client,
       OnSent(client, send->request);
     } else if (const auto* done = std::get_if<registry::CallDone>(&effect)) {
       OnDone(*done, canceled);
+    } else if (std::holds_alternative<registry::EndpointsDisagree>(effect)) {
+      if (foundings_.size() - foundings_.count(raft::FoundingId()) < 2) {
+        Fail("client", "warns of a second cluster that it has not met");
+      }
     } else if (const auto* open = std::get_if<registry::SessionOpened>(&effect);
                open != nullptr && opened_.has_value()) {
       leases_[open->session] = *opened_;

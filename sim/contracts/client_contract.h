@@ -1,7 +1,8 @@
 // ClientContract checks one life of a registry::Client.
 //   client        It sends only the commands that its caller has issued, and
 //                 gives each call one result, by the call's deadline. It calls
-//                 a command unavailable only if every attempt was refused.
+//                 a command unavailable only if every attempt was refused. It
+//                 warns of a second cluster only if it has met one.
 //   lease_belief  It relies on a lease for 95% of the TTL, counted from when it
 //                 sent the last keep-alive that succeeded.
 //   untouched_requests_succeed  See calm.h.
@@ -64,6 +65,7 @@ class ClientContract : public registry::ClientWitness {
   Violations* const violations_;
   raft::Time now_;
   bool met_old_release_ = false;
+  std::set<raft::FoundingId> foundings_;  // that nodes have stated
   std::map<registry::CallId, Call> calls_;
   std::set<std::pair<raft::Time, registry::CallId>> deadlines_;
   std::set<registry::CallId> unsent_;  // commands

@@ -198,6 +198,8 @@ void DrawLargeValues(Draws* draws, Scenario* scenario) {
 void DrawMagnitudes(const SeedOptions& options, Scenario* scenario) {
   WorldConfig& config = scenario->config;
   Draws draws(options.seed, ShapeKey::kMagnitudes);
+  config.cluster_checks = !options.standard && !options.plan.has_value() &&
+                          raft::Mix(options.seed) % 4 == 0;
   if (!draws.Chance(200'000) || options.standard || options.plan.has_value() ||
       config.degraded_sync_us > 0 || config.distance.round_trip_us > 0) {
     return;

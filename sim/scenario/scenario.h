@@ -96,6 +96,8 @@ struct WorldConfig {
   // If positive, the programs' own faults end at this time, but their actions
   // continue.
   int64_t calm_us = 0;
+  // Clients name their cluster, or compare their endpoints.
+  bool cluster_checks = false;
 
   bool operator==(const WorldConfig&) const = default;
   RAREGISTRY_FIELDS(nodes, first_voters, old_release, old_version, unfounded,
@@ -105,7 +107,7 @@ struct WorldConfig {
                     degraded_sync_us, bounds, cut, watches, accounts,
                     lying_disks, beyond_minority, embedded, program_links,
                     lead_after_snapshot, leader, client_faults, lease_only,
-                    calm_us)
+                    calm_us, cluster_checks)
 };
 
 // A client is asked to make a call. If it is down then, the call is not made.

@@ -21,7 +21,20 @@ constexpr raft::Duration kRewriteInterval = raft::Millis(1'000);
 
 void AddressFile::OnUpdate(const registry::ViewUpdate& update, raft::Time now) {
   if (!update.listed && update.changes.empty()) return;
-  const std::vector<std::string> skipped = lines_.Apply(update);
+  const size_t kept_before = lines_.kept();
+  const std::vector<std::string> skipped = lines_.Apply(update, now);
+  if (kept_before == 0 && lines_.kept() > 0) {
+    std::fprintf(
+        stderr,
+        "registryctl watch: the last lease has expired; the file keeps "
+        "the addresses that expired during the last minute (%zu)\n",
+        lines_.kept());
+  } else if (kept_before > 0 && lines_.kept() == 0) {
+    std::fputs(
+        "registryctl watch: an address was registered; the file no longer "
+        "keeps expired addresses\n",
+        stderr);
+  }
   if (!skipped.empty()) {
     const std::string others =
         skipped.size() == 1

@@ -30,6 +30,35 @@ TEST(AddressLines, HasEachAddressOnceUntilItsLastHolderHasGone) {
   EXPECT_EQ(lines.Text(), "server web:82; # web 82\n");
 }
 
+TEST(AddressLines, KeepsRecentlyExpiredAddressesWhileNoOtherIsListed) {
+  using registry::Reason;
+  AddressLines lines("{}", "", /*keeps_expired=*/true);
+  const auto apply = [&](int64_t second, const std::string& host, Reason gone,
+                         uint64_t revision = 1) {
+    registry::ViewUpdate update = UpdateOf(host, host + ":1", gone);
+    update.changes[0].registration.revision = registry::Revision(revision);
+    lines.Apply(update, raft::Time() + raft::Millis(1'000 * second));
+    return lines.Text();
+  };
+  for (const char* host : {"a", "b", "c", "d", "e", "f", "g"}) {
+    apply(0, host, Reason::kNone);
+  }
+  apply(1, "a", Reason::kLeaseRanOut);
+  apply(70, "b", Reason::kLeaseRanOut);
+  apply(70, "c", Reason::kSessionEnded);
+  apply(70, "d", Reason::kUnknown);
+  // The successor of a crashed instance starts and stops.
+  apply(70, "e", Reason::kNone, 2);
+  apply(71, "e", Reason::kUnregistered, 2);
+  apply(72, "e", Reason::kLeaseRanOut);
+  EXPECT_EQ(apply(73, "f", Reason::kLeaseRanOut), "g:1\n");
+  EXPECT_EQ(apply(74, "g", Reason::kLeaseRanOut), "b:1\nf:1\ng:1\n");
+  EXPECT_EQ(apply(75, "f", Reason::kNone, 3), "f:1\n");
+  EXPECT_EQ(apply(76, "f", Reason::kUnregistered, 3), "");
+  apply(77, "a", Reason::kNone, 4);
+  EXPECT_EQ(apply(90, "a", Reason::kLeaseRanOut, 4), "a:1\nb:1\ng:1\n");
+}
+
 TEST(AddressLines, SkipsWhatIsNotAPlainAddress) {
   AddressLines lines("{}", "");
   for (const std::string value :

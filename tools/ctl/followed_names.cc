@@ -69,6 +69,9 @@ void FollowedNames::OnEffect(registry::ProgramEffect effect) {
           "starting over\n",
           stderr);
     }
+  } else if (auto* warning =
+                 std::get_if<registry::EndpointsDisagree>(&effect)) {
+    std::fprintf(stderr, "registryctl: warning: %s\n", warning->text.c_str());
   } else if (const auto* over = std::get_if<registry::ViewOver>(&effect)) {
     const auto* reply = std::get_if<registry::ReadReply>(&over->why);
     heard_.push_back(

@@ -109,6 +109,9 @@ std::optional<int> Invocation::Parse(size_t words_min, size_t words_max) {
       !why.empty()) {
     return Refuse(why);
   }
+  if (const auto id = net::ClusterIdOfEnvironment(); !id.ok()) {
+    return Refuse(std::string(id.status().message()));
+  }
   return CheckEndpoints();
 }
 
@@ -286,6 +289,7 @@ std::string Invocation::Explanation(Error error, std::string_view detail,
 registry::ReadReply Invocation::ReadRegistries() const {
   registry::ClientOptions options = ReadOptions();
   options.deadline = raft::Millis(1000);
+  options.compares_endpoints = false;  // The command's main client does.
   net::BlockingClient client({.client = std::move(options)});
   return client.Read(registry::ListRegistries{});
 }
@@ -393,6 +397,7 @@ registry::ReadReply Invocation::ReadPage(net::BlockingClient* client,
 registry::ClientOptions Invocation::ReadOptions() const {
   registry::ClientOptions options;
   options.endpoints = endpoints();
+  options.compares_endpoints = true;
   options.is_operator = true;
   options.open_session = false;
   options.read_identities = json() || holders_;
@@ -405,6 +410,7 @@ registry::ClientOptions Invocation::WriteOptions(raft::Duration ttl,
                                                  bool is_operator) const {
   registry::ClientOptions options;
   options.endpoints = endpoints();
+  options.compares_endpoints = true;
   options.is_operator = is_operator;
   options.appends_shortage = true;
   options.session_ttl = ttl;

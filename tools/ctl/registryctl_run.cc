@@ -15,14 +15,16 @@
 #include <variant>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "net/client.h"
 #include "net/own_identity.h"
+#include "net/runtime/address.h"
 #include "registry/client/view.h"
 #include "registry/protocol/counters.h"
 #include "registry/text/plain_detail.h"
 #include "tools/common/caller_path.h"
 #include "tools/ctl/followed_names.h"
-#include "tools/ctl/guard/guard.h"
+#include "tools/ctl/guard/foreground_process.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -130,6 +132,102 @@ struct Lease {
   }
 };
 
+// The flags of `run` that release the name of a running command.
+struct InstanceFlags {
+  void Declare(Flags* flags) {
+    flags->Text("check", &command, "COMMAND",
+                "hold the name only while this shell command succeeds");
+    flags->Text("check-tcp", &address, "HOST:PORT",
+                "hold the name only while this address accepts connections");
+    flags->Time("check-interval", &interval, "TIME",
+                "the pause between two checks (default: 1s)");
+    flags->Time("check-timeout", &timeout, "TIME",
+                "a check that takes longer has failed (default: 2s)");
+    flags->Number(
+        "check-failures", &failures, 1, 1'000, "N",
+        "release the name after N failed checks in a row (default: 3)");
+    flags->Time("drain", &pause, "TIME",
+                "the pause between releasing the name and forwarding SIGTERM "
+                "(default: 0s)");
+    flags->Switch("own-key", &own_key,
+                  "declare that KEY belongs to this instance alone, which "
+                  "allows checks and draining in a unique registry");
+  }
+
+  // Returns null if the flags fit together.
+  const char* ApplyTo(GuardedCommand* guarded) const {
+    guarded->own_key = own_key;
+    guarded->drain_pause = pause.value_or(raft::Duration());
+    if (!command && !address) {
+      return interval || timeout || failures
+                 ? "--check-interval, --check-timeout and --check-failures "
+                   "need --check or --check-tcp"
+                 : nullptr;
+    }
+    if (command && address) return "use either --check or --check-tcp";
+    if (command && absl::StripAsciiWhitespace(*command).empty()) {
+      return "--check must not be empty; pass a shell command";
+    }
+    ReadinessCheck& check = guarded->check.emplace(
+        ReadinessCheck{.command = command.value_or(""),
+                       .interval = interval.value_or(raft::Millis(1'000)),
+                       .timeout = timeout.value_or(raft::Millis(2'000)),
+                       .failures_max = failures.value_or(3)});
+    if (std::min(check.interval, check.timeout) < raft::Millis(10)) {
+      return "--check-interval and --check-timeout must be at least 10ms";
+    }
+    if (!address) return nullptr;
+    const auto parsed = net::ParseAddress(*address);
+    if (!parsed.ok() || parsed->port == 0) {
+      return "--check-tcp needs an address of the form HOST:PORT";
+    }
+    check.host = parsed->host;
+    check.port = parsed->port;
+    return nullptr;
+  }
+
+  std::optional<std::string> command;
+  std::optional<std::string> address;
+  std::optional<raft::Duration> interval;
+  std::optional<raft::Duration> timeout;
+  std::optional<int64_t> failures;
+  std::optional<raft::Duration> pause;
+  bool own_key = false;
+};
+
+// A unique name keeps a second copy of its command from starting only if it is
+// held for as long as the command runs.
+std::optional<registry::RegistryKind> KindForInstance(const Invocation& ctl,
+                                                      bool own_key) {
+  registry::ClientOptions options = ctl.ReadOptions();
+  options.deadline =
+      std::max(options.deadline, ctl.given_timeout().value_or(kRunTimeout));
+  options.compares_endpoints = false;
+  net::BlockingClient client({.client = options});
+  const ReadReply all = client.Read(registry::ListRegistries{});
+  if (all.error != Error::kOk) {
+    ctl.Report(all);
+    return std::nullopt;
+  }
+  const auto found = std::ranges::find(all.registries, ctl.word(0),
+                                       &registry::RegistryInfo::name);
+  const bool exists = found != all.registries.end();
+  const auto kind = exists ? found->kind : registry::RegistryKind::kUnique;
+  if (kind == registry::RegistryKind::kUnique && !own_key) {
+    ctl.Refuse(
+        "checks and --drain could run a singleton twice, because the "
+        "registry " +
+        Shown(ctl.word(0)) +
+        (exists ? " is unique" : " would be created as unique") +
+        "; use a duplicate registry, or pass --own-key if no other instance "
+        "uses the key " +
+        Shown(ctl.word(1)));
+    return std::nullopt;
+  }
+  if (!exists) ctl.SayIfNew(ctl.word(0));
+  return kind;
+}
+
 int Guarded(const Invocation& ctl, const Lease& lease, GuardedCommand command) {
   const raft::Duration ttl = lease.ttl.value_or(kLease);
   command.client = ctl.WriteOptions(ttl);
@@ -177,9 +275,14 @@ int RunRun(Invocation* ctl) {
       "value-from", &value_from, "FILE",
       "replaces the VALUE argument: read the value once from FILE, without its "
       "final newline; use - for standard input");
+  InstanceFlags instance;
+  instance.Declare(&ctl->flags());
   GuardedCommand command;
   command.argv = ctl->TakeCommand();
   if (auto code = ctl->Parse(2, 3)) return NotStarted(*code);
+  if (const char* mistake = instance.ApplyTo(&command)) {
+    return NotStarted(ctl->Usage(mistake));
+  }
   if (command.argv.empty()) {
     return NotStarted(ctl->Usage("missing command after `--`"));
   }
@@ -199,8 +302,11 @@ int RunRun(Invocation* ctl) {
     command.value = ctl->word(2);
   }
   command.timeout = ctl->given_timeout().value_or(kRunTimeout);
-  command.before = [ctl, registry = command.registry] {
-    ctl->SayIfNew(registry);
+  const bool needs_kind = command.check || instance.pause;
+  command.before = [&]() -> std::optional<registry::RegistryKind> {
+    if (needs_kind) return KindForInstance(*ctl, instance.own_key);
+    ctl->SayIfNew(ctl->word(0));
+    return registry::RegistryKind::kUnique;
   };
   return Guarded(*ctl, lease, std::move(command));
 }

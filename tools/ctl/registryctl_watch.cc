@@ -91,6 +91,9 @@ struct WatchFlags {
     flags->Text(
         "if_empty", &if_empty, "TEXT",
         "with --write, the line to write when no address is registered");
+    flags->Switch("keep_expired", &keep_expired,
+                  "with --write, if expired leases empty the list, keep the "
+                  "addresses that expired during the last minute");
     flags->Number("after", &after, 0, INT64_MAX, "REVISION",
                   "start with the changes after REVISION instead of a list");
   }
@@ -103,6 +106,10 @@ struct WatchFlags {
     if (file == "") return "--write must not be empty; pass the name of a file";
     if ((line || if_empty) && !file) {
       return "--line and --if_empty need --write";
+    }
+    if (keep_expired && !file) return "--keep_expired needs --write";
+    if (keep_expired && if_empty) {
+      return "use either --keep_expired or --if_empty";
     }
     if (line && !AddressLines::HasPlaceholder(*line)) {
       return "--line must contain {}, {host} or {port}";
@@ -117,6 +124,7 @@ struct WatchFlags {
   std::optional<std::string> file;
   std::optional<std::string> line;
   std::optional<std::string> if_empty;
+  bool keep_expired = false;
   std::optional<int64_t> after;
 };
 
@@ -250,8 +258,9 @@ int RunWatch(Invocation* ctl) {
   }
   std::optional<AddressFile> file;
   if (flags.file.has_value()) {
-    file.emplace(*flags.file, AddressLines(flags.line.value_or("{}"),
-                                           flags.if_empty.value_or("")));
+    file.emplace(*flags.file,
+                 AddressLines(flags.line.value_or("{}"),
+                              flags.if_empty.value_or(""), flags.keep_expired));
   }
   bool listed = false;
   bool warned = false;

@@ -10,6 +10,8 @@
 #include <thread>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "tools/common/child_process.h"
@@ -62,6 +64,20 @@ TEST_F(ScriptsTest, JobsDeploymentsAndElections) {
   ASSERT_TRUE(leader->WaitForLine("leads", raft::Millis(60'000)).ok());
 }
 
+TEST_F(ScriptsTest, AJobRunsOnceInEachPeriod) {
+  const std::string script = "examples/scripts/run-once.sh ";
+  const std::string century = script + "--period=36500d 'a job' ";
+  Run(century + "sh -c 'kill -9 $$'", 128 + SIGKILL);
+  EXPECT_EQ(Run(century + "echo again"), "");
+  EXPECT_EQ(Run(script + "'a job' echo without"), "without\n");
+  const std::string second = script + "--period 1s 'a job' echo 'two  words'";
+  EXPECT_EQ(Run(second + " && sleep 1 && " + second),
+            "two  words\ntwo  words\n");
+  for (const char* period : {"", "0s", "10", "30mins", "1h30m"}) {
+    Run(absl::StrCat(script, "--period=", period, " job true"), 125);
+  }
+}
+
 TEST_F(ScriptsTest, AServiceAndItsProxy) {
   const std::string here = "examples/scripts/";
   const std::string config = folder_.path() + "/web.conf";
@@ -73,7 +89,11 @@ TEST_F(ScriptsTest, AServiceAndItsProxy) {
     if (line.starts_with("ExecStart=")) start = line.substr(10);
   }
   const std::string words = start.substr(0, start.find(" nginx"));
-  const auto service = Start("exec " + words + " sleep 100");
+  const auto service = Start(absl::StrCat(
+      "exec ",
+      absl::StrReplaceAll(words, {{"127.0.0.1:8080", cluster_->endpoints()[0]},
+                                  {"=3s", "=10ms"}}),
+      " sleep 100"));
   KillTheLeader();
   while (ReadFile(config) != "server 10.0.0.7:8080;\n") {
     std::this_thread::sleep_for(std::chrono::milliseconds(10));

@@ -1,12 +1,15 @@
 """Decides which cluster a client belongs to. This module does no I/O.
 
 The client keeps the IDs of the first node that states them. It never uses a node with
-another cluster ID. Another founding ID can mean that the cluster was recreated, but
-also that an address leads to the wrong machine, where a lock would get a second holder.
-The client therefore moves only if every address has another founding ID, or if its own
-cluster has not responded at any address for a whole lease. A single address may be a
-load balancer with one wrong node, and a long poll looks like silence. There the client
-needs both the silence and many refusals in a row.
+another cluster ID. If the user has named the cluster, it uses only nodes that state
+that ID.
+
+Another founding ID can mean that the cluster was recreated, but also that an address
+leads to the wrong machine, where a lock would get a second holder. The client therefore
+moves only if every address has another founding ID, or if its own cluster has not
+responded at any address for a whole lease. A single address may be a load balancer with
+one wrong node, and a long poll looks like silence. There the client needs both the
+silence and many refusals in a row.
 """
 
 from __future__ import annotations
@@ -22,9 +25,11 @@ REFUSALS_MAX = 16  # in a row by another cluster, each over a new connection
 
 class OwnCluster:
     def __init__(
-        self, clock: Scheduler, addresses: int, lease: float, timeout: float
+        self, clock: Scheduler, addresses: int, lease: float, timeout: float, named: int
     ) -> None:
-        self.ids = ClusterIds()
+        self.named = named  # the cluster ID that the user has set, or 0
+        self.ids = ClusterIds(named)
+        self._identified: set[int] = set()  # the addresses that last stated `named`
         self.on_replaced: Callable[[], None] = lambda: None
         # The only address keeps leading to another cluster, which may be recreated.
         self.on_doubt: Callable[[], None] = lambda: None
@@ -48,6 +53,9 @@ class OwnCluster:
         """How often the client has moved to a recreated cluster."""
         return len(self._former)
 
+    def may_write_to(self, node: int) -> bool:
+        return not self.named or node in self._identified
+
     def lose_session(self, name: str) -> None:
         """The session belongs to the cluster that was just replaced."""
         self._lost_sessions.setdefault(name, self.generation - 1)
@@ -64,6 +72,8 @@ class OwnCluster:
     def on_miss(self, exchange: Exchange) -> None:
         """The attempt has failed, or is overdue."""
         now, result = self._clock.now, exchange.result
+        if not isinstance(result, Response):  # Another node may take over the address.
+            self._identified.discard(exchange.node)
         if isinstance(result, Response) and result.ids == self.ids:
             return  # A node without a leader still shows that its cluster exists.
         # The cluster may have recovered while the client was idle. The silence goes on
@@ -81,6 +91,10 @@ class OwnCluster:
     def accepts(self, exchange: Exchange, response: Response) -> bool:
         """Learns from a response, and returns whether it is from this cluster."""
         own, stated = self.ids, response.ids
+        if self.named and stated.cluster != self.named:
+            self._identified.discard(exchange.node)
+            return False
+        self._identified.add(exchange.node)
         if own.matches(stated):
             self.ids = ClusterIds(
                 own.cluster or stated.cluster, own.founding or stated.founding

@@ -19,7 +19,7 @@ from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import Error, Record, decode
 from raregistry._answers import to_member, to_registration
 from raregistry._arguments import Delay, Directory, Endpoints, Key
-from raregistry._endpoints import Credentials, environment, parse_endpoints
+from raregistry._endpoints import Credentials, cluster_id, environment, parse_endpoints
 from raregistry._holds import Hold
 from raregistry._machine import CLOSED, Call, Machine
 from raregistry._requests import Parameters, Reply, Request
@@ -113,6 +113,7 @@ class ClientCore:
             lease,
             timeout,
             identity,
+            cluster_id(),
         )
         weakref.finalize(self, self.runner.drop).atexit = False
 

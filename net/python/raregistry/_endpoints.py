@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import os
 import pathlib
+import re
 import time
 import urllib.parse
 from typing import Optional
@@ -20,6 +21,19 @@ _Versions = list[Optional[tuple[int, int, int]]]  # of the files in a TLS direct
 
 def environment(name: str) -> str:
     return os.environ.get(name, "").strip(_PADDING)
+
+
+def cluster_id() -> int:
+    """RAREGISTRY_CLUSTER_ID, or 0 if it is not set."""
+    text = environment("RAREGISTRY_CLUSTER_ID")
+    if not text:
+        return 0
+    if not re.fullmatch("(0[xX])?[0-9a-fA-F]{16}", text) or not int(text, 16):
+        raise ValueError(
+            "RAREGISTRY_CLUSTER_ID must be the 16 hexadecimal digits that"
+            " `registryctl status --output=json` prints as `cluster`"
+        )
+    return int(text, 16)
 
 
 def _refuse_secret(text: str, place: str) -> None:

@@ -47,9 +47,10 @@ class Machine:
         timeout: float,
         secret_prefix: str,
         identity: Parameters,
+        cluster_id: int = 0,
     ) -> None:
         self.scheduler = Scheduler()
-        self.nodes = Nodes(self.scheduler, addresses, timeout, lease)
+        self.nodes = Nodes(self.scheduler, addresses, timeout, lease, cluster_id)
         self.sessions = Sessions(self.nodes, lease, secret_prefix, identity)
         self.holds = Holds(self.nodes, self.sessions)
         self.counters = Counters(self.nodes, self.sessions)
@@ -68,6 +69,7 @@ class Machine:
             else:
                 call.done(result, error)
 
+        self.nodes.survey.closed = False
         self.calls[call] = self.scheduler.spawn(call.begin(self), done)
 
     def cancel(self, call: Call) -> None:
@@ -81,6 +83,7 @@ class Machine:
         `done` is called when the cluster has confirmed that, but at the latest after
         `timeout` or the lease. Without `notify`, the interrupted calls never finish.
         """
+        self.nodes.survey.close()
         calls = tuple(self.calls)
         for call in calls:
             self.cancel(call)

@@ -16,7 +16,8 @@ from raregistry._answers import unknown_outcome
 from raregistry._cluster import REFUSALS_MAX, OwnCluster
 from raregistry._requests import PROBE, Abort, Effect, Exchange, Reply, Request
 from raregistry._requests import Response, Send, classify, holds_too_much
-from raregistry._requests import other_cluster
+from raregistry._requests import not_named, other_cluster
+from raregistry._survey import Survey
 from raregistry._tasks import NEVER, Gate, Scheduler, Signal, Steps, Task, Ticket, Wait
 from raregistry._window import Window
 
@@ -40,6 +41,7 @@ class Nodes:
         addresses: Sequence[str],
         timeout: float,
         lease: float,
+        cluster_id: int = 0,
     ) -> None:
         self.scheduler = scheduler
         self.addresses = addresses
@@ -47,7 +49,8 @@ class Nodes:
         # A single address gets a second attempt too: it may be a load balancer.
         self.patience = timeout / (4 if len(addresses) > 1 else 2)
         self.effects: list[Effect] = []
-        self.cluster = OwnCluster(scheduler, len(addresses), lease, timeout)
+        self.cluster = OwnCluster(scheduler, len(addresses), lease, timeout, cluster_id)
+        self.survey = Survey(self)
         self.current = 0
         self.responded = [-NEVER] * len(addresses)
         self.silent = [-NEVER] * len(addresses)  # when an attempt was last overdue
@@ -66,6 +69,7 @@ class Nodes:
         self.resubscriptions = Gate(1)  # paces those that a node has refused
         self._waiting: list[dict[Exchange, None]] = [{} for _ in addresses]
         self._monitors: dict[int, Task] = {}
+        self._held_back: dict[Exchange, Task] = {}
 
     def send(
         self,
@@ -166,7 +170,10 @@ class Nodes:
         exchange = Exchange(node, request, self.scheduler.now, signal)
         exchange.arrivals = self._arrivals
         exchange.expected = self.cluster.former_ids(request) or self.cluster.ids
-        self.effects.append(Send(exchange))
+        if request.writes and not self.cluster.may_write_to(node):
+            self._held_back[exchange] = self.scheduler.spawn(self._identify(exchange))
+        else:
+            self.effects.append(Send(exchange))
         may_take_long = request.wait > self.patience or request.has_receipt
         if may_take_long and len(self.addresses) > 1:
             self._waiting[node][exchange] = None
@@ -179,6 +186,8 @@ class Nodes:
         if exchange.open:
             exchange.open = False
             self.effects.append(Abort(exchange, orderly))
+        if exchange in self._held_back:
+            self._held_back.pop(exchange).cancel()
         self.window.remove(exchange)
         waiting = self._waiting[exchange.node]
         waiting.pop(exchange, None)
@@ -190,8 +199,9 @@ class Nodes:
         result, address = exchange.result, self.addresses[exchange.node]
         if isinstance(result, Response):
             if not self.cluster.accepts(exchange, result):
-                return other_cluster(exchange, result, address)
+                return self._refusal(exchange, result)
             self.responded[exchange.node] = self.scheduler.now
+            self.survey.on_response(exchange.node)
             if exchange.misdirected:
                 if self.cluster.former_ids(exchange.request) is None:
                     return other_cluster(exchange, result, address)
@@ -209,6 +219,35 @@ class Nodes:
     def leave(self, node: int) -> None:
         if self.current == node:
             self.current = (node + 1) % len(self.addresses)
+            if self.current != node:
+                self.survey.on_moved()
+
+    def _refusal(self, exchange: Exchange, response: Response) -> Error:
+        address, named = self.addresses[exchange.node], self.cluster.named
+        if not response.ids.cluster and response.status >= 500:  # a gateway's page
+            outcome = classify(exchange, address)
+            if isinstance(outcome, Error):
+                return outcome
+        return other_cluster(exchange, response, address, named)
+
+    def _identify(self, exchange: Exchange) -> Steps[None]:
+        """Sends a write once its node has stated the named cluster's ID.
+
+        A node that states no ID would also ignore the ID in the write.
+        """
+        probe = self.start(exchange.node, PROBE, Signal())
+        try:
+            while probe.result is None:
+                yield Wait(NEVER, probe.signal)
+        finally:
+            self.abort(probe)
+        del self._held_back[exchange]
+        if isinstance(probe.result, Error):
+            exchange.on_failure(probe.result)
+        elif probe.result.ids.cluster == self.cluster.named:
+            self.effects.append(Send(exchange))
+        else:
+            exchange.on_failure(Unavailable(not_named(probe.result, self.cluster.named)))
 
     def _monitor(self, node: int) -> Steps[None]:
         """Probes a node with long polls or actor calls, which hide a freeze."""

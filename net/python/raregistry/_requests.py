@@ -219,13 +219,25 @@ def holds_too_much(error: Optional[Error]) -> bool:
     return isinstance(error, Unavailable) and error.detail.endswith(_HOLDS_TOO_MUCH)
 
 
-def other_cluster(exchange: Exchange, response: Response, address: str) -> Error:
+def not_named(response: Response, named: int) -> str:
+    """Why a client that has named its cluster refuses the response."""
+    stated = f"the cluster ID {response.ids.cluster:016x}"
+    if not response.ids.cluster:
+        stated = f"no cluster ID (HTTP status {response.status})"
+    return f"it states {stated}, but RAREGISTRY_CLUSTER_ID is {named:016x}"
+
+
+def other_cluster(
+    exchange: Exchange, response: Response, address: str, named: int = 0
+) -> Error:
     """Like `classify`, for a response from a cluster that the request was not for."""
     request = exchange.request
     # A gateway may have dropped the expected IDs from the request.
     refused = exchange.misdirected and response.status in (412, 503)
     harmless = refused and not _may_be_repeated(request, response)
     failure = OutcomeUnknown if request.writes and not harmless else Unavailable
+    if named and response.ids.cluster != named:
+        return failure(f"{address}: {not_named(response, named)}")
     advice = "check the endpoints, or restart this program to use that cluster"
     if response.ids.cluster == exchange.expected.cluster:
         advice = (

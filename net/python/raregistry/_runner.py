@@ -57,11 +57,13 @@ class Runner:
         lease: float,
         timeout: float,
         identity: Parameters,
+        cluster_id: int = 0,
     ) -> None:
         self._endpoints = endpoints
         self._credentials = credentials
         self._lease = lease
         self._identity = identity
+        self._cluster_id = cluster_id
         self.timeout = timeout
         self._process = os.getpid()
         self._commands: collections.deque[Command | Call | _Close] = collections.deque()
@@ -142,6 +144,7 @@ class Runner:
             self._lease,
             self.timeout,
             self._identity,
+            self._cluster_id,
         )
         runner._dropped = True
         runner._commands.append(call)
@@ -157,7 +160,15 @@ class Runner:
     def _new_machine(self) -> Machine:
         addresses = [str(endpoint) for endpoint in self._endpoints]
         prefix = secrets.token_hex(16)
-        machine = Machine(addresses, self._lease, self.timeout, prefix, self._identity)
+        machine = Machine(
+            addresses,
+            self._lease,
+            self.timeout,
+            prefix,
+            self._identity,
+            self._cluster_id,
+        )
+        machine.nodes.survey.warn = _log.warn
         machine.holds.on_lost = _log_loss
         return machine
 

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 
 _PREFIX = "RAREGISTRY_"
 _READ = (
+    "CLUSTER_ID",
     "HTTP",
     "MACHINE",
     "MUTUAL_TLS",

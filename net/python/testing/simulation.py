@@ -23,6 +23,7 @@ from raregistry._tasks import Done, Steps
 from world import DELAY_MAX, LEASE, NODES, TIMEOUT, Client, World
 
 _BUSY_SECONDS = 40.0
+_FAR = 0.15
 _CALM_SECONDS = DELAY_MAX + 6 * LEASE
 
 
@@ -39,11 +40,13 @@ class Profile:
     plain_locks: bool = False  # no holds, timeouts, cancellations or updates
     # An address leads to another cluster, or the cluster is recreated, or both.
     other_clusters: bool = False
+    far_node: bool = False
 
 
 PROFILES = {
     "healthy": Profile(),
     "frozen node": Profile(frozen_node=True),
+    "far node": Profile(frozen_node=True, far_node=True),
     "lossy": Profile(fault_rate=0.03),
     "disasters": Profile(fault_rate=0.01, disasters=True, frozen_node=True),
     "hostile": Profile(fault_rate=0.08, disasters=True, frozen_node=True),
@@ -68,10 +71,15 @@ class Simulation:
         self, seed: int, version: int, profile: Profile, rule: str = ""
     ) -> None:
         self._rule = rule
+        self._seed = seed
         self.world = World(seed, version)
         self.profile = profile
         self.random = self.world.random
-        self.clients = [Client(self.world, f"client{n}") for n in range(3)]
+        self.clients = [Client(self.world, f"client{n}") for n in range(2)]
+        named = self.world.cluster.ids.cluster if version >= 4 and seed % 3 else 0
+        self.clients.append(Client(self.world, "client2", cluster_id=named))
+        if profile.far_node:
+            self.world.distance[1] = _FAR
         self.clients[1].proxied = True
         self.seen: collections.Counter[str] = collections.Counter()
         self._reliable = not profile.fault_rate and not profile.disasters
@@ -242,9 +250,9 @@ class Simulation:
     def _change_clusters(self) -> None:
         world = self.world
         # A client belongs to the first cluster that responds.
-        if not all(one.machine.nodes.cluster.ids.cluster for one in self.clients):
+        if not all(one.machine.nodes.cluster.ids.founding for one in self.clients):
             return self._later(1, self._change_clusters)
-        kind = self.random.choice(("foreign", "same token", "recreated", "both"))
+        kind = ("foreign", "same token", "recreated", "both")[self._seed % 4]
         self.seen[kind] += 1
         if kind != "recreated":
             ids = ClusterIds(1 if kind == "same token" else 2, 99)
@@ -297,6 +305,12 @@ class Simulation:
     def _check_calm(self) -> None:
         """Long after the last fault, the cluster has what the clients think it has."""
         cluster = self.world.cluster
+        for client in self.clients:
+            warns = client.warnings and not self.profile.other_clusters
+            self._require(not warns, "needless warning", client.warnings)
+        # The watch keeps this client busy, and an idle client does not search.
+        current = self.clients[0].machine.nodes.current
+        self._require(not self.world.distance[current], "stays far", current)
         valid = [hold for hold in self._uses if hold.valid(self.world.now)]
         for hold in valid:
             place = (hold.key, hold.token)

@@ -179,6 +179,56 @@ class ScheduleTest(unittest.TestCase):
             self.assertEqual((waiter.token, waiter.ended), (0, False))
             self.assertFalse(world.foreign[1].sessions)
 
+    def test_a_client_uses_only_the_cluster_that_it_names(self):
+        for ids in (ClusterIds(2, 2), ClusterIds()):
+            world = World(0, 4)
+            world.foreign[0] = ClusterModel(4, ids)
+            client = Client(world, "client", cluster_id=1)
+            lock = self.start(client, "a", 0)
+            world.run(1)
+            self.assertTrue(lock.valid(world.now) and "a" in world.cluster.names)
+            self.assertEqual(world.foreign[0].revision, 1)
+            alone = self.look_up(Client(world, "alone", nodes=1, cluster_id=1))
+            world.run(2 * TIMEOUT)
+            self.assertIn("RAREGISTRY_CLUSTER_ID is 0000000000000001", str(alone[0]))
+
+    def test_a_client_warns_once_if_its_addresses_disagree(self):
+        for ids, warnings in ((ClusterIds(2, 2), 1), (ClusterIds(1, 2), 1), (None, 0)):
+            world = World(0, 4)
+            world.frozen_until[1] = math.inf
+            if ids:
+                world.foreign[2] = ClusterModel(4, ids)
+            client = Client(world, "client")
+            for _ in range(20):
+                errors = self.look_up(client)
+                world.run(0.2)
+                self.assertEqual(errors, [None])
+            self.assertEqual(len(client.warnings), warnings)
+            self.assertEqual(world.requests, 22)
+
+    def test_a_client_returns_to_a_near_node_and_stops_looking(self):
+        world = World(0, 4)
+        world.distance = [0, 0.2, 0.2]
+        client = Client(world, "client")
+        lock = self.start(client, "a", 0)
+
+        def read_for(seconds):
+            before = world.requests
+            for _ in range(seconds):
+                self.look_up(client)
+                world.run(1)
+            return client.machine.nodes.current, world.requests - before
+
+        read_for(5)
+        calm = read_for(60)[1]
+        world.frozen_until[0] = world.now + 20
+        self.assertEqual(read_for(19)[0], 1)
+        self.assertEqual(read_for(20)[0], 0)
+        node, requests = read_for(60)
+        self.assertEqual(node, 0)
+        self.assertAlmostEqual(requests, calm, delta=1)  # by the phase of the renewals
+        self.assertTrue(lock.valid(world.now))
+
     def test_a_closed_connection_hastens_the_renewal_of_a_lock(self):
         """A new cluster gives out names 1.5 s after its start by default."""
         world = World(0, 4)

@@ -34,10 +34,14 @@ class Link:
 
 
 class Client:
-    def __init__(self, world: World, name: str, nodes: int = NODES) -> None:
+    def __init__(
+        self, world: World, name: str, nodes: int = NODES, cluster_id: int = 0
+    ) -> None:
         addresses = [f"node{node}" for node in range(nodes)]
         identity: Parameters = {"machine": "simulated", "program": name}
-        self.machine = Machine(addresses, LEASE, TIMEOUT, name, identity)
+        self.machine = Machine(addresses, LEASE, TIMEOUT, name, identity, cluster_id)
+        self.warnings: list[str] = []
+        self.machine.nodes.survey.warn = self.warnings.append
         self.links: dict[Exchange, Link] = {}
         self.paused_until = 0.0
         # Its proxy turns a reset into an orderly close, and repeats some PUTs.
@@ -75,6 +79,7 @@ class World:
         self.now = 0.0
         self.fault_rate = 0.0
         self.frozen_until = [0.0] * NODES
+        self.distance = [0.0] * NODES  # added to the round trip of each node
         self.outage_until = 0.0
         self.requests = 0
         self._events: list[tuple[float, int, Callable[[], object]]] = []
@@ -106,7 +111,7 @@ class World:
         exchange.on_sending()
         if self._fault():  # the request is lost
             return
-        link.arrival = self.now + self._delay()
+        link.arrival = self.now + self._delay() + self.distance[node]
         self.at(link.arrival, lambda: self._upload(link))
         soon = self.now + self._latency()
         if self._fault():  # the connection breaks, but the request still arrives

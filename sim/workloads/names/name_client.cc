@@ -7,6 +7,7 @@
 #include "raft/base/check.h"
 #include "raft/base/digest.h"
 #include "sim/clients/program_steps.h"
+#include "sim/cluster/addresses.h"
 #include "sim/scenario/workloads.h"
 #include "sim/workloads/names/identity_rules.h"
 
@@ -77,6 +78,7 @@ void NameClient::Begin() {
   options.backoff_max = raft::Millis(draws.Between(50, 300));
   options.deadline = raft::Millis(1'000);
   options.seed = draws.Next();
+  if (context_->cluster_checks) DrawClusterCheck(&options);
   if (draws.Chance(500'000)) {
     options.grace = raft::Millis(draws.Between(0, 300));
   }

@@ -1,5 +1,6 @@
 #include "tools/ctl/guard/foreground_process.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
@@ -10,10 +11,11 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
+#include <optional>
+#include <utility>
 
 #include "net/runtime/event_loop.h"
 #include "raft/base/check.h"
-#include "tools/ctl/guard/guard.h"
 #include "tools/ctl/guard/guard_report.h"
 
 namespace raregistry::tools::registryctl {
@@ -78,9 +80,12 @@ sigset_t SignalsToPass() {
 }
 
 ForegroundProcess::ForegroundProcess(const sigset_t& signals,
-                                     SignalMonitor* monitor, int news,
+                                     SignalMonitor* monitor, pid_t guard,
+                                     raft::Duration drain_pause, int news,
                                      int alive)
     : monitor_(monitor),
+      guard_(guard),
+      drain_pause_(drain_pause),
       news_(news),
       alive_(alive),
       arrived_(signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK)) {
@@ -102,6 +107,10 @@ Ending ForegroundProcess::Run() {
       passing_.erase(passing_.begin());
       PassOn(number);
     }
+    if (net::Now() >= terminate_at_) {
+      terminate_at_ = raft::Time::Never();
+      PassOn(SIGTERM);
+    }
   }
   return ending_;
 }
@@ -111,18 +120,19 @@ void ForegroundProcess::Wait() const {
       {{.fd = news_, .events = POLLIN, .revents = 0},
        {.fd = monitor_->file(), .events = POLLIN, .revents = 0},
        {.fd = arrived_, .events = POLLIN, .revents = 0}}};
-  const raft::Time until =
-      passing_.empty() ? patience_ : std::min(patience_, passing_.front().due);
+  raft::Time until = std::min(patience_, terminate_at_);
+  if (!passing_.empty()) until = std::min(until, passing_.front().due);
   int millis = -1;
   if (until != raft::Time::Never()) {
     const int64_t left = (until - net::Now()).value() / 1000 + 1;
-    millis = static_cast<int>(std::max<int64_t>(left, 0));
+    millis = static_cast<int>(std::clamp<int64_t>(left, 0, 60'000));
   }
   poll(all.data(), all.size(), millis);
 }
 
 void ForegroundProcess::OnHeard(int number) {
   heard_[static_cast<size_t>(number)] = net::Now();
+  if (number == SIGTERM) terminate_at_ = raft::Time::Never();
   const size_t erased = std::erase_if(
       passing_, [number](const Passing& one) { return one.number == number; });
   if (erased > 0 && number == SIGTSTP) Stop();
@@ -140,7 +150,16 @@ void ForegroundProcess::OnSignal(int number) {
     patience_ = now + kWithdrawal;
     close(alive_);
   } else if (state_ == State::kRunning) {
+    const bool drains = number == SIGTERM && std::exchange(drains_, false);
+    if (drains) kill(guard_, DrainSignal());
     if (now - heard_[static_cast<size_t>(number)] >= kTogether) {
+      if (drains) {
+        drain_began_ = now;
+        terminate_at_ = now + kDrainWait + drain_pause_;
+        return;
+      }
+      // A second SIGTERM ends the pause.
+      if (number == SIGTERM) terminate_at_ = raft::Time::Never();
       passing_.push_back({number, now + kTogether});
     } else if (number == SIGTSTP) {
       Stop();
@@ -180,7 +199,15 @@ bool ForegroundProcess::OnNews() {
   switch (told.kind) {
     case GuardReport::Kind::kSays:
       return false;
+    case GuardReport::Kind::kDrained:
+      if (terminate_at_ != raft::Time::Never()) {
+        terminate_at_ = std::clamp(net::Now() + drain_pause_,
+                                   drain_began_ + kTogether, terminate_at_);
+      }
+      return false;
     case GuardReport::Kind::kStarted:
+    case GuardReport::Kind::kStartedInstance:
+      drains_ = told.kind == GuardReport::Kind::kStartedInstance;
       state_ = State::kRunning;
       command_ = told.number;
       return false;
@@ -197,6 +224,46 @@ bool ForegroundProcess::OnNews() {
       return true;
   }
   return true;
+}
+
+int RunGuarded(const GuardedCommand& command) {
+  Origin origin{.process = getpid(), .group = getpgrp()};
+  const sigset_t signals = SignalsToPass();
+  sigprocmask(SIG_BLOCK, &signals, &origin.mask);
+  std::optional<SignalMonitor> monitor(std::in_place, signals);
+  std::optional<Checker> checker;
+  if (command.check.has_value() && !checker.emplace(*command.check).ok()) {
+    std::perror("registryctl: cannot start the check");
+    return kNotStarted;
+  }
+  std::array<int, 2> alive = {};
+  std::array<int, 2> news = {};
+  if (pipe2(alive.data(), O_CLOEXEC) != 0 ||
+      pipe2(news.data(), O_CLOEXEC) != 0) {
+    std::perror("registryctl: pipe");
+    return kNotStarted;
+  }
+  const pid_t guard = fork();
+  if (guard < 0) {
+    std::perror("registryctl: fork");
+    return kNotStarted;
+  }
+  if (guard == 0) {
+    close(alive[1]);
+    close(news[0]);
+    RunGuard(command, origin, alive[0], news[1],
+             checker.has_value() ? &*checker : nullptr);
+    _exit(0);
+  }
+  checker.reset();
+  close(alive[0]);
+  close(news[1]);
+  const Ending ending =
+      ForegroundProcess(signals, &*monitor, guard, command.drain_pause, news[0],
+                        alive[1])
+          .Run();
+  monitor.reset();
+  return EndLike(ending);
 }
 
 }  // namespace raregistry::tools::registryctl

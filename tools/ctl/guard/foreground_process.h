@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "raft/base/types.h"
+#include "tools/ctl/guard/guard.h"
 #include "tools/ctl/guard/signal_monitor.h"
 
 namespace raregistry::tools::registryctl {
@@ -36,7 +37,8 @@ class ForegroundProcess {
  public:
   // `signals` must be blocked. `news` is the pipe from the guard. Closing
   // `alive` tells the guard to give up.
-  ForegroundProcess(const sigset_t& signals, SignalMonitor* monitor, int news,
+  ForegroundProcess(const sigset_t& signals, SignalMonitor* monitor,
+                    pid_t guard, raft::Duration drain_pause, int news,
                     int alive);
 
   Ending Run();
@@ -61,6 +63,8 @@ class ForegroundProcess {
   bool OnNews();
 
   SignalMonitor* const monitor_;
+  const pid_t guard_;
+  const raft::Duration drain_pause_;
   const int news_;
   const int alive_;
   const int arrived_;  // signalfd(2)
@@ -73,7 +77,14 @@ class ForegroundProcess {
   std::array<raft::Time, 65> heard_ = {};
   // To forward, unless the SignalMonitor gets them too.
   std::vector<Passing> passing_;
+  bool drains_ = false;  // the next SIGTERM waits for the release of the name
+  raft::Time drain_began_;
+  raft::Time terminate_at_ = raft::Time::Never();  // forwards that SIGTERM
 };
+
+// Returns the exit code, or dies of the signal of which the command has died.
+// Call it before there is any other thread.
+int RunGuarded(const GuardedCommand& command);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -28,10 +27,8 @@
 #include "tools/common/ctl_basics.h"
 #include "tools/ctl/guard/descendants.h"
 #include "tools/ctl/guard/enclosing_lock.h"
-#include "tools/ctl/guard/foreground_process.h"
 #include "tools/ctl/guard/guard_report.h"
-#include "tools/ctl/guard/launcher.h"
-#include "tools/ctl/guard/signal_monitor.h"
+#include "tools/ctl/guard/instance_name.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -56,12 +53,13 @@ class Guard {
  public:
   // `parent` becomes readable when registryctl has exited.
   Guard(const GuardedCommand& command, const Origin& origin, int parent,
-        int news, Launcher* launcher)
+        int news, Launcher* launcher, Checker* checker)
       : command_(command),
         first_process_(origin.process == 1),
         parent_(parent),
         news_(news),
         launcher_(launcher),
+        checker_(checker),
         transport_(&loop_, {.gates = {.dialled = net::TlsOfEnvironment()},
                             .secret = net::SecretOfEnvironment}),
         link_({OptionsOf(command), {}}, &transport_, net::Now(),
@@ -75,14 +73,15 @@ class Guard {
     if (held != nullptr) around_ = held;
   }
 
-  void Run() {
+  void Run(registry::RegistryKind kind) {
     registry::HoldName hold{.held = kHeld,
                             .registry = command_.registry,
+                            .kind = kind,
                             .key = command_.key,
                             .value = command_.value,
                             .deadline = raft::Time::Never(),
                             .lock = command_.lock,
-                            .waits = true};
+                            .waits = kind == registry::RegistryKind::kUnique};
     const raft::Time begun = net::Now();
     // An enclosing command may hold the name, so check the holder immediately.
     ask_at_ = around_.empty() ? begun + kAsk : begun;
@@ -95,14 +94,15 @@ class Guard {
       hold.deadline = begun + *command_.timeout;
     }
     hold_ = hold;
-    loop_.Post([this] { link_.Do(hold_); });
-    while (!held_ && !result_.has_value() && !ParentHasGone()) {
+    if (checker_ == nullptr) loop_.Post([this] { link_.Do(hold_); });
+    while (!checker_ && !held_ && !result_.has_value() && !ParentHasGone()) {
       LookUpHolder();
       Turn();
     }
     ask_at_ = raft::Time::Never();
-    if (held_ && Start()) {
+    if ((held_ || (checker_ != nullptr && !ParentHasGone())) && Start()) {
       while (Reap()) {
+        if (instance_.has_value()) TendInstance();
         if (!ending_) ending_ = WhyEnd();
         if (ending_) End();
         ReportLease();
@@ -131,6 +131,12 @@ class Guard {
 
   void Turn() { loop_.Turn(net::Now() + kGuardLook); }
 
+  void TendInstance() {
+    instance_->Tend(/*stops=*/ending_);
+    if (instance_->TakeRemoval()) OnLost({});
+    if (!instance_->registered()) lapsed_ = false;
+  }
+
   // Sends the final result to registryctl. Later calls have no effect.
   void Return(const Result& result) {
     if (std::exchange(returned_, true)) return;
@@ -157,6 +163,7 @@ class Guard {
   }
 
   void OnEffect(const registry::ProgramEffect& effect) {
+    if (instance_.has_value() && instance_->OnEffect(effect)) return;
     if (const auto* seen = std::get_if<registry::SessionSeen>(&effect)) {
       if (seen->of_locks == command_.lock) {
         valid_until_ = seen->valid_until;
@@ -178,6 +185,9 @@ class Guard {
     } else if (const auto* answer =
                    std::get_if<registry::RequestCompleted>(&effect)) {
       OnAnswer(answer->result);
+    } else if (const auto* warning =
+                   std::get_if<registry::EndpointsDisagree>(&effect)) {
+      Tell(news_, GuardReport::Kind::kSays, 0, "warning: " + warning->text);
     }
   }
 
@@ -231,6 +241,7 @@ class Guard {
   // The command of `run` outlasts its lease, but callers may no longer find it.
   void ReportLease() {
     if (command_.lock || ending_ || given_up_ || returned_) return;
+    if (instance_.has_value() && !instance_->registered()) return;
     const bool lapsed =
         leased_session_ != session_ || net::Now() >= valid_until_;
     if (std::exchange(lapsed_, lapsed) == lapsed) return;
@@ -324,6 +335,7 @@ class Guard {
   }
 
   std::vector<std::string> Variables() const {
+    if (checker_ != nullptr) return {"RAREGISTRY_TOKEN"};
     const std::string held = HeldText({session_, hold_.held.value()});
     std::vector<std::string> variables = {
         "RAREGISTRY_TOKEN=" + std::to_string(token_.value()),
@@ -339,11 +351,18 @@ class Guard {
 
   // The command inherits the terminal, files and process group of registryctl.
   bool Start() {
+    if (!unique() || command_.own_key) {
+      instance_.emplace(command_, hold_, session_, &loop_, &link_, checker_,
+                        news_);
+    }
     // Notify registryctl first. Otherwise the command could announce that it
     // runs, and registryctl would treat a SIGHUP for it as the end of its wait.
     if (launcher_->process() != 0) {
       launcher_->JoinGroup();
-      Tell(news_, GuardReport::Kind::kStarted, launcher_->process());
+      Tell(news_,
+           instance_ ? GuardReport::Kind::kStartedInstance
+                     : GuardReport::Kind::kStarted,
+           launcher_->process());
     }
     const int error = launcher_->Begin(Variables());
     // Close the guard's copies, so that an output pipe ends with the command.
@@ -353,6 +372,7 @@ class Guard {
     }
     if (error == 0) {
       child_ = launcher_->process();
+      if (checker_ != nullptr) checker_->Begin();
       return true;
     }
     result_ = {
@@ -460,11 +480,13 @@ class Guard {
   const int parent_;
   const int news_;
   Launcher* const launcher_;
+  Checker* const checker_;
   const Descendants descendants_;
   net::EventLoop loop_;
   net::TcpTransport transport_;
   registry::ProgramLink link_;
   net::TurnAdapter<registry::ProgramLink> turns_;
+  std::optional<InstanceName> instance_;  // unless the command is a singleton
   std::string around_;     // the inherited value of RAREGISTRY_HELD
   bool given_up_ = false;  // the name will not be registered again
   bool lapsed_ = false;    // as ReportLease last said
@@ -501,8 +523,10 @@ void CloseInheritedFiles() {
   }
 }
 
+}  // namespace
+
 void RunGuard(const GuardedCommand& command, const Origin& origin, int parent,
-              int news) {
+              int news, Checker* checker) {
   // The guard must not react to signals from the terminal, or to those that
   // systemd sends to a whole service, because the command may need time to
   // exit.
@@ -515,41 +539,10 @@ void RunGuard(const GuardedCommand& command, const Origin& origin, int parent,
   sigprocmask(SIG_SETMASK, &all, nullptr);
   CloseInheritedFiles();
   AdoptOrphans();
-  if (command.before) command.before();
-  Guard(command, origin, parent, news, &launcher).Run();
-}
-
-}  // namespace
-
-int RunGuarded(const GuardedCommand& command) {
-  Origin origin{.process = getpid(), .group = getpgrp()};
-  const sigset_t signals = SignalsToPass();
-  sigprocmask(SIG_BLOCK, &signals, &origin.mask);
-  std::optional<SignalMonitor> monitor(std::in_place, signals);
-  std::array<int, 2> alive = {};
-  std::array<int, 2> news = {};
-  if (pipe2(alive.data(), O_CLOEXEC) != 0 ||
-      pipe2(news.data(), O_CLOEXEC) != 0) {
-    std::perror("registryctl: pipe");
-    return kNotStarted;
-  }
-  const pid_t guard = fork();
-  if (guard < 0) {
-    std::perror("registryctl: fork");
-    return kNotStarted;
-  }
-  if (guard == 0) {
-    close(alive[1]);
-    close(news[0]);
-    RunGuard(command, origin, alive[0], news[1]);
-    _exit(0);
-  }
-  close(alive[0]);
-  close(news[1]);
-  const Ending ending =
-      ForegroundProcess(signals, &*monitor, news[0], alive[1]).Run();
-  monitor.reset();
-  return EndLike(ending);
+  const auto kind =
+      command.before ? command.before() : registry::RegistryKind::kUnique;
+  if (!kind) return Tell(news, GuardReport::Kind::kReturn, kNotStarted);
+  Guard(command, origin, parent, news, &launcher, checker).Run(*kind);
 }
 
 }  // namespace raregistry::tools::registryctl

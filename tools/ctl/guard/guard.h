@@ -3,6 +3,7 @@
 //
 //   registryctl       forwards signals, and exits the way the command did
 //     signal monitor  detects signals that the command has already received
+//     checker         runs the readiness check, if there is one
 //     guard           holds the name
 //       the command   runs in the process group of registryctl
 //         its children
@@ -24,6 +25,8 @@
 #include "raft/base/types.h"
 #include "registry/client/client.h"
 #include "registry/protocol/command.h"
+#include "tools/ctl/guard/checker.h"
+#include "tools/ctl/guard/launcher.h"
 
 namespace raregistry::tools::registryctl {
 
@@ -53,13 +56,22 @@ struct GuardedCommand {
   // means not at all.
   std::optional<raft::Duration> timeout;
   std::vector<std::string> argv;
+  // The remaining fields release the name of a running command, so they apply
+  // only in a duplicate registry, or with `own_key`.
+  bool own_key = false;
+  // If set, the command starts at once, and the name follows the results.
+  std::optional<ReadinessCheck> check;
+  // The time between the release of the name and SIGTERM.
+  raft::Duration drain_pause = {};
   // Called in the guard before it asks for the name. It may start threads.
-  std::function<void()> before;
+  // Returns the kind to try first, or nothing if the command must not start.
+  std::function<std::optional<registry::RegistryKind>()> before;
 };
 
-// Returns the exit code, or dies of the signal of which the command has died.
-// Call it before there is any other thread.
-int RunGuarded(const GuardedCommand& command);
+// The code of the guard process. `parent` becomes readable when registryctl has
+// exited, and `news` takes the reports. `checker` is null without a check.
+void RunGuard(const GuardedCommand& command, const Origin& origin, int parent,
+              int news, Checker* checker);
 
 }  // namespace raregistry::tools::registryctl
 

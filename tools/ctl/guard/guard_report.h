@@ -2,6 +2,7 @@
 #ifndef RAREGISTRY_TOOLS_CTL_GUARD_GUARD_REPORT_H_
 #define RAREGISTRY_TOOLS_CTL_GUARD_GUARD_REPORT_H_
 
+#include <signal.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -9,14 +10,24 @@
 #include <cstdint>
 #include <string_view>
 
+#include "raft/base/types.h"
+
 namespace raregistry::tools::registryctl {
+
+// The longest wait for the release of a name before SIGTERM is forwarded.
+inline constexpr raft::Duration kDrainWait = raft::Millis(1'000);
+// Registryctl sends this signal to the guard when the name must be released.
+// Unlike SIGTERM, no service manager sends it.
+inline int DrainSignal() { return SIGRTMAX - 1; }
 
 struct GuardReport {
   enum class Kind : uint8_t {
-    kSays,     // text, for people
-    kStarted,  // number: the command's process
-    kEnded,    // number: the command's status, as of waitpid(2)
-    kReturn,   // number: the exit code, or kAsCommand; and text
+    kSays,             // text, for people
+    kDrained,          // the name is released, or the guard has stopped waiting
+    kStarted,          // number: the command's process
+    kStartedInstance,  // likewise; SIGTERM must wait for kDrained
+    kEnded,            // number: the command's status, as of waitpid(2)
+    kReturn,           // number: the exit code, or kAsCommand; and text
   };
   static constexpr int32_t kAsCommand = -1;
 

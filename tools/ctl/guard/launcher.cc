@@ -47,8 +47,12 @@ int Become(const std::vector<std::string>& command, const Origin& origin,
     const std::string variable(variables.substr(0, variables.find('\0')));
     variables.remove_prefix(variable.size() + 1);
     const size_t equals = variable.find('=');
-    setenv(variable.substr(0, equals).c_str(),
-           variable.substr(equals + 1).c_str(), 1);
+    if (equals == std::string::npos) {
+      unsetenv(variable.c_str());
+    } else {
+      setenv(variable.substr(0, equals).c_str(),
+             variable.substr(equals + 1).c_str(), 1);
+    }
   }
   TakeWhatIsFor(origin.process);
   std::vector<char*> argv;

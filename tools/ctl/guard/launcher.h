@@ -37,8 +37,9 @@ class Launcher {
   // Moves the process into registryctl's process group. Call it before Begin,
   // if there is a process. Its signals stay blocked until it runs the command.
   void JoinGroup() const;
-  // Runs the command with these variables ("NAME=VALUE"), of which there must
-  // be at least one. Returns 0, or the errno of the failure.
+  // Runs the command with these variables ("NAME=VALUE", or "NAME" to unset
+  // it), of which there must be at least one. Returns 0, or the errno of the
+  // failure.
   int Begin(const std::vector<std::string>& variables);
 
  private:
