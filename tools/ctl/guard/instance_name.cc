@@ -140,7 +140,8 @@ void InstanceName::OnHolders(const registry::CallResult& result) {
     return holder.pid.session == asked_in_;
   };
   const bool removed = !listing_.ended() && reply != nullptr &&
-                       reply->error == registry::Error::kOk &&
+                       (reply->error == registry::Error::kOk ||
+                        reply->error == registry::Error::kNotFound) &&
                        client.session() == asked_in_ &&
                        net::Now() < client.session_valid_until() &&
                        std::ranges::none_of(reply->registrations, is_own);
