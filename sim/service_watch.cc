@@ -27,7 +27,11 @@ Calm::Options CalmOptionsOf(const WorldConfig& config) {
   return {.slack_us = kRoundTripsPerCall * step_us + 4 * tail_us,
           .elections_us =
               8 * std::max<int64_t>(0, config.election_us - kUsualElectionUs),
-          .quota = config.bounds.node.requests_per_second};
+          .quota = config.bounds.node.requests_per_second,
+          .distance_us = config.distance.round_trip_us,
+          .small_queues =
+              config.bounds.all_client_queues_bytes > 0 ||
+              config.bounds.client_queue_bytes < Bounds().client_queue_bytes};
 }
 
 // The injector does not know of these faults, which last for the whole run.

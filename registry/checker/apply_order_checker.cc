@@ -93,29 +93,27 @@ void ApplyOrderChecker::NoteEnds(raft::Index index, const Command& command) {
 Violation ApplyOrderChecker::Enter(raft::Index index, const Command& command,
                                    const CommandReply& reply) {
   const CommandName name{command.session, command.sequence};
-  const auto [found, fresh] = entries_.try_emplace(name);
-  Entries& entries = found->second;
+  Entries& entries = entries_[name];
+  // Of what the session does not hear of, nothing is kept. Such a command may
+  // be a stranger's, under any name.
+  const bool not_heard =
+      reply.error == Error::kSessionExpired ||
+      reply.error == Error::kCompacted ||
+      (reply.error == Error::kPermissionDenied &&
+       (reply.detail == kWrongSecret || reply.detail == kOtherSession));
   // A retried Take may get a different allowance from the leader.
   const auto* take = std::get_if<TakeMessages>(&command.operation);
   const uint64_t digest =
       take == nullptr
           ? raft::DigestOf(command.operation)
           : raft::DigestOf(TakeMessages{take->registry, take->actors});
-  if (fresh) {
-    entries.operation_digest = digest;
-  } else if (entries.operation_digest != digest) {
+  if (!not_heard && entries.operation_digest.value_or(digest) != digest) {
     return "entry " + Number(index) + " gives the name of another command to " +
            raft::Describe(command);
   }
+  if (!not_heard) entries.operation_digest = digest;
   entries.signatures.emplace(index, command.by);
-  // Of what the session does not hear of, nothing is kept.
-  const bool not_heard =
-      reply.error == Error::kPermissionDenied &&
-      (reply.detail == kWrongSecret || reply.detail == kOtherSession);
-  const bool refused = not_heard || reply.error == Error::kSessionExpired ||
-                       reply.error == Error::kCompacted ||
-                       RefusedByLimits(command).has_value();
-  if (refused) {
+  if (not_heard || RefusedByLimits(command).has_value()) {
     entries.replies.emplace(index, reply);
   } else if (entries.effective == raft::Index(0)) {
     entries.effective = index;

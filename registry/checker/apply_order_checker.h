@@ -98,8 +98,9 @@ class ApplyOrderChecker {
   using CommandName = std::pair<SessionId, Sequence>;
   // What the log says about one command.
   struct Entries {
-    uint64_t operation_digest = 0;  // a name never stands for two operations
-    raft::Index effective;          // the entry that did it; 0: none
+    // A name never stands for two operations.
+    std::optional<uint64_t> operation_digest;
+    raft::Index effective;  // the entry that did it; 0: none
     // The answers of its entries, by the index of the entry; retries that gave
     // the first one's are left out. Nearly always one: a late copy may add
     // `compacted` or `session_expired`.

@@ -309,7 +309,7 @@ class DueRequests::Examination {
   }
 
   void Urge(const ActorMessage& first) {
-    if (type_.urged.size() == view_.Batch(kUrgedMax)) return;
+    if (type_.urged.size() == kUrgedMax) return;
     type_.urged.try_emplace({first.modified, first.id}, view_.now);
   }
 

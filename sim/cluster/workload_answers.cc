@@ -77,7 +77,11 @@ void Workload::Judge(uint32_t client, const Pending& pending,
     // The request itself was refused, not its operation: a disk is full, or its
     // node has not noticed yet that space is free again.
     const bool no_room = failure != nullptr && error == Error::kNoSpace;
-    const bool denied = failure != nullptr && IsDenial(failure->detail);
+    // A retry that has lost its permission must not see the first reply.
+    const bool denied =
+        failure != nullptr &&
+        (IsDenial(failure->detail) ||
+         (options_.accounts && failure->detail == "the answer is forgotten"));
     if (error == Error::kUnavailable || no_room ||
         (error == Error::kOutcomeUnknown && !session_over && !denied)) {
       progress_failure_ = raft::Describe(result);

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/actor_environment.h"
 #include "registry/actors/batch_execution.h"
 
 namespace raregistry::sim {
@@ -19,7 +20,8 @@ void CallService::OnStart(Process caller, const registry::StartMessage& start,
             start.method,
             calm_->now(),
             (start.deadline - now).value(),
-            slots};
+            slots,
+            start.relayed.has_value()};
   call.excused = call.timeout_us < calm_->least_timeout_us() ||
                  (call.method.has_value() && HostFor(call) == nullptr);
   calls_[{caller, start.message}] = std::move(call);
@@ -31,6 +33,10 @@ bool CallService::IsJudged(const Call& call) const {
 
 bool CallService::HasFailed(const Call& call,
                             const registry::MessageDone& done) const {
+  // An HTTP client may repeat a call after it has let its session expire.
+  if (call.relayed && done.text.starts_with(registry::kCallerSessionEnded)) {
+    return false;
+  }
   switch (done.error) {
     case registry::Error::kUnavailable:
       return true;
@@ -107,10 +113,15 @@ void CallService::ExamineType(const std::string& type) {
   int64_t threads = INT64_MAX;
   int64_t batches = 0;
   int64_t work_us = 0;
+  int64_t read_delay_us = 0;
+  // The other hosts may decline an actor whose messages they cannot run.
+  bool one_is_full = false;
   std::map<std::string, int64_t> ahead_us;  // by key
   for (const auto& [id, host] : hosts_->hosts()) {
     if (host.settings.type == type) {
       threads = std::min(threads, static_cast<int64_t>(host.settings.threads));
+      read_delay_us = std::max(read_delay_us, host.read_delay_us);
+      one_is_full |= !host.has_room;
       batches += std::ssize(host.batches);
       for (const auto& [activation, batch] : host.batches) {
         work_us += batch.running_us;
@@ -124,6 +135,8 @@ void CallService::ExamineType(const std::string& type) {
     if (call.method.has_value() && call.registry == type) {
       open.emplace_back(id.first, &call);
       ++of_caller[id.first];
+      // It may need a save or a confirmation of its own, and pass older calls.
+      ahead_us[call.key] += read_delay_us + calm_->distance_us();
       work_us += hosts_->RunTimeUs(type, call.key, *call.method);
     }
   }
@@ -135,11 +148,11 @@ void CallService::ExamineType(const std::string& type) {
   std::ranges::stable_sort(open, {},
                            [](const auto& one) { return one.second->began; });
   for (const auto& [caller, call] : open) {
-    const int64_t own_us = ahead_us[call->key] +=
-        hosts_->RunTimeUs(type, call->key, *call->method);
+    const int64_t own_us = (ahead_us[call->key] +=
+                            hosts_->RunTimeUs(type, call->key, *call->method));
     const Instant broken_at = hosts_->BrokenAt(type, call->key);
     call->excused |= std::max(own_us, peak.needed_us) >= call->timeout_us / 2 ||
-                     HostFor(*call) == nullptr ||
+                     HostFor(*call) == nullptr || one_is_full ||
                      of_caller[caller] > call->slots ||
                      (broken_at != Instant() &&
                       call->began - broken_at < Calm::kProgramsSettleUs);

@@ -41,6 +41,7 @@ class CallService {
     Instant began;
     int64_t timeout_us = 0;
     uint32_t slots = 0;  // of its caller, for each type
+    bool relayed = false;
     bool excused = false;
     Instant idle_since = began;
   };

@@ -22,9 +22,11 @@ class Calm {
   static constexpr int64_t kProgramsSettleUs = 5 * kSecond;
 
   struct Options {
-    int64_t slack_us = 0;      // for the round trips and syncs of one call
-    int64_t elections_us = 0;  // by which a long timeout delays the recovery
-    uint64_t quota = 0;        // `requests_per_second`
+    int64_t slack_us = 0;       // for the round trips and syncs of one call
+    int64_t elections_us = 0;   // by which a long timeout delays the recovery
+    uint64_t quota = 0;         // `requests_per_second`
+    int64_t distance_us = 0;    // the round trip between sites
+    bool small_queues = false;  // for the nodes' output to clients
   };
 
   Calm(const Scheduler* scheduler, const Options& options)
@@ -35,6 +37,12 @@ class Calm {
   bool begun() const { return begun_; }
   void Disturb() { Disturb(now()); }
   void Disturb(Instant until) { last_ = std::max(last_, {until}); }
+  // A node closes a connection whose responses exceed its limit.
+  void OnLinkClosed() {
+    if (options_.small_queues) {
+      Disturb();
+    }
+  }
   // The requests of all accounts count together, in two adjacent seconds.
   void OnRequest() {
     const int64_t second = now().value() / kSecond;
@@ -57,6 +65,7 @@ class Calm {
   // A call with a shorter timeout may fail.
   int64_t least_timeout_us() const { return kSecond / 2 + options_.slack_us; }
   int64_t longest_wait_us() const { return kSecond + options_.slack_us; }
+  int64_t distance_us() const { return options_.distance_us; }
   Instant now() const { return scheduler_->now(); }
 
  private:

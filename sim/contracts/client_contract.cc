@@ -38,6 +38,8 @@ void ClientContract::OnClientStep(const registry::Client& client,
   } else if (const auto* link = std::get_if<registry::LinkOpened>(&event)) {
     met_old_release_ |= link->version < raft::kNewestVersion;
     foundings_.insert(link->founding);
+  } else if (std::holds_alternative<registry::LinkClosed>(event)) {
+    calm_->OnLinkClosed();
   } else if (const auto* got =
                  std::get_if<registry::ResponseReceived>(&event)) {
     OnResponse(got->response);

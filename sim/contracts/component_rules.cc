@@ -38,8 +38,7 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
     std::erase_if(held_back_,
                   [this](const auto& one) { return !IsCongested(one.first); });
     OnEvent(event);
-    if (all_->hosts_.OnStep(process_, options_.actors.library, now_, event,
-                            effects)) {
+    if (all_->hosts_.OnStep(process_, options_.actors, now_, event, effects)) {
       all_->calls_.Examine();
     }
     for (const registry::ProgramEffect& effect : effects) {

@@ -149,7 +149,7 @@ class CallServiceTest : public ContractsTest {
   }
   void HostStep(const registry::ProgramEvent& event,
                 const registry::ProgramEffects& effects) {
-    hosts_.OnStep(4, raft::kNewestVersion, Time(), event, effects);
+    hosts_.OnStep(4, {}, Time(), event, effects);
   }
   void RunHandler(raft::Duration took) {
     HostStep(raft::Tick{},

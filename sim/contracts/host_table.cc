@@ -11,11 +11,15 @@ bool HostTable::Host::Serves(const std::string& type,
          std::ranges::count(settings.methods, method) > 0;
 }
 
-bool HostTable::OnStep(Process process, raft::Version library, raft::Time now,
-                       const registry::ProgramEvent& event,
+bool HostTable::OnStep(Process process, const registry::ActorsOptions& options,
+                       raft::Time now, const registry::ProgramEvent& event,
                        const registry::ProgramEffects& effects) {
   if (const auto* added = std::get_if<registry::HostActors>(&event)) {
-    hosts_[{process, added->host}] = {process, *added, library};
+    const bool tiny =
+        std::min(options.batch_items, options.batch_bytes) < SIZE_MAX;
+    hosts_[{process, added->host}] = {
+        process, *added, options.library,
+        tiny ? options.confirm_interval.value() : 0};
   } else if (const auto* seen = std::get_if<registry::HandlersSeen>(&event);
              seen != nullptr && hosts_.contains({process, seen->host})) {
     OnHandlersSeen(&hosts_.at({process, seen->host}), *seen, now);

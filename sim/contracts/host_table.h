@@ -25,6 +25,8 @@ class HostTable {
     Process process = 0;
     registry::HostActors settings;
     raft::Version library;
+    // With tiny batches, each read may wait this long for its confirmation.
+    int64_t read_delay_us = 0;
     bool accepts = false;
     bool has_room = true;  // it has fewer than `max_active` actors
     std::map<registry::ActivationId, Batch> batches = {};  // outstanding
@@ -38,8 +40,8 @@ class HostTable {
 
   // `now` is the program's time. Returns whether a host has stopped accepting
   // actors.
-  bool OnStep(Process process, raft::Version library, raft::Time now,
-              const registry::ProgramEvent& event,
+  bool OnStep(Process process, const registry::ActorsOptions& options,
+              raft::Time now, const registry::ProgramEvent& event,
               const registry::ProgramEffects& effects);
   // Returns whether the host has just become full.
   bool SetActive(Process process, registry::ActorHostId host, size_t actors);

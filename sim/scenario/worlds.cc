@@ -306,9 +306,11 @@ Scenario DrawProxies(const SeedOptions& options) {
   if (http) scenario.workloads.back().Set("proxy", 1);
   if (options.profile == Profile::kHealthy) return scenario;
   int64_t from_us = scenario.plan.heal_at_us / 8;
-  // The simulated HTTP front ends keep their first settings.
+  // The simulated HTTP front ends keep their first settings. An actor host that
+  // is cut off during the change may legally evict afterward.
   if (Draws rolling(options.seed, ShapeKey::kRollingChange);
-      !http && HasCrashes(options.profile) && rolling.Chance(400'000)) {
+      options.seed % 3 == 0 && HasCrashes(options.profile) &&
+      rolling.Chance(600'000)) {
     from_us = AddRollingChange(rolling, &scenario);
   }
   AddProxyRestarts(from_us, &draws, &scenario);
