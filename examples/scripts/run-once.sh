@@ -1,7 +1,8 @@
 #!/bin/sh
 # Run this script from cron on every machine. It skips the command if another machine is running it.
 # With --period, it also skips the command if any machine has started it in the current period.
-# Periods are counted from 1970-01-01 00:00 UTC, and their unit is s, m, h or d.
+# Periods are counted from 1970-01-01 00:00 UTC, and their unit is s, m, h or d. Schedule a daily
+# job well away from midnight UTC, which summer time could otherwise move it across.
 #   run-once.sh nightly-report /usr/local/bin/report
 #   run-once.sh --period=1d nightly-report /usr/local/bin/report
 fail() {
@@ -20,27 +21,35 @@ shift
 case $1 in --period | --period=*) fail "write --period before the name" ;; esac
 
 if [ -n "${period+set}" ]; then
+  command -v -- "$1" >/dev/null || fail "there is no command $1"
   count=${period%[smhd]}
   case $count in
     "$period" | "" | 0* | *[!0-9]* | ?????????*) fail "the period must look like 90s, 5m, 1h or 7d" ;;
   esac
   case $period in *s) unit=1 ;; *m) unit=60 ;; *h) unit=3600 ;; *d) unit=86400 ;; esac
-  now=$(date +%s)
-  # The lock's record has the start of the last period in which the command was started. It is
-  # written first, so that not even a crash repeats the command.
-  set -- sh -c '
-    name=$1 start=$2
+  # A record has the start of the last period in which the command was started. It is written
+  # first, so that not even a crash repeats the command. It belongs to a second lock, because the
+  # command may keep a checkpoint in the record of the first.
+  set -- registryctl lock "$name.period" --timeout=0s -- sh -c '
+    key=$1 length=$2 last=-1
     shift 2
-    record=$(registryctl records get locks --output=json -- "$name" 2>&1)
-    case $record in
+    case $(registryctl records get locks --output=json -- "$key" 2>&1) in
       *\"error\":\"not_found\"*) ;;
-      *)
-        last=$(registryctl records get locks --output=value -- "$name") || exit 125
-        [ "$last" -lt "$start" ] || exit $(($? == 1 ? 0 : 125))
-        ;;
+      *) last=$(registryctl records get locks --output=value -- "$key") || exit 125 ;;
     esac
-    registryctl records put locks -- "$name" "$start" >/dev/null || exit 125
-    exec "$@"' run-once.sh "$name" $((now - now % (count * unit))) "$@"
+    if ! [ "$last" -le $(($(date +%s) + length)) ]; then
+      echo "run-once.sh: the record locks/$key is not a past time; check the clocks" >&2
+      exit 125
+    fi
+    # A slow write may end in the next period.
+    for _ in 1 2 3; do
+      start=$(($(date +%s) / length * length))
+      [ "$last" -lt "$start" ] || exit 0
+      registryctl records put locks -- "$key" "$start" >/dev/null || exit 125
+      [ $(($(date +%s) - start)) -ge "$length" ] || exec "$@"
+    done
+    echo "run-once.sh: the cluster is too slow for this period" >&2
+    exit 125' run-once.sh "$name.period" $((count * unit)) "$@"
 fi
 
 registryctl lock "$name" --timeout=0s -- "$@"

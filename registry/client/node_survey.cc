@@ -128,7 +128,9 @@ void NodeSurvey::OnMoved(raft::Time now) {
       now >= returned_at_ + kReturnLasts) {
     moved_at_ = now;
   }
-  results_.clear();
+  for (auto& [address, result] : results_) {
+    result = {};
+  }
   previous_.clear();
   if (!in_round_) {
     ScheduleRound(now);
@@ -155,17 +157,18 @@ raft::Duration NodeSurvey::RoundTripTo(const std::string& address) const {
 
 NodeSurvey::Advice NodeSurvey::Advise(const std::string& address) const {
   const raft::Duration own = RoundTripTo(address);
-  if (own <= kNear) {
-    return {};
+  // A node that serves this client may be too full to accept its probe.
+  if (own <= kNear || own == kRound) {
+    return {.keep_looking = own == kRound};
   }
-  Advice advice{.keep_looking = results_.empty()};
-  for (const auto& [other, result] : results_) {
+  Advice advice{.keep_looking = previous_.empty()};
+  for (const auto& [other, before] : previous_) {
+    const auto found = results_.find(other);
+    const Result last = found == results_.end() ? Result() : found->second;
     const raft::Duration trip = RoundTripTo(other);
     const bool nearer = 3 * trip.value() + kNear.value() <= own.value();
-    advice.keep_looking |= nearer || !result.responded;
-    const auto before = previous_.find(other);
-    if (nearer && result.serves && before != previous_.end() &&
-        before->second.serves &&
+    advice.keep_looking |= nearer || !before.responded || !last.responded;
+    if (nearer && before.serves && last.serves &&
         (advice.nearer.empty() || trip < RoundTripTo(advice.nearer))) {
       advice.nearer = other;
     }

@@ -184,6 +184,22 @@ TEST(NodeSurveyTest, WaitsUntilTheNearNodeServes) {
   EXPECT_EQ(world.reader, "a:1");
 }
 
+TEST(NodeSurveyTest, OneSlowResponseDoesNotEndTheSearch) {
+  World world;
+  world.FailOver();
+  world.nodes["a:1"] =
+      world.nodes["b:1"] = {.round_trip = Millis(100), .up = false};
+  world.Run(30);
+  world.nodes["a:1"].up = world.nodes["b:1"].up = true;
+  for (world.probes = 0; world.probes == 0;) {
+    world.Run(1);
+  }
+  world.Run(1);
+  world.nodes["a:1"] = {};
+  world.Run(60);
+  EXPECT_EQ(world.reader, "a:1");
+}
+
 TEST(NodeSurveyTest, StaysIfNoNodeIsMuchNearer) {
   World world;
   world.FailOver();

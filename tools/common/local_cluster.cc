@@ -3,6 +3,7 @@
 #include <signal.h>
 
 #include <chrono>
+#include <cstdlib>
 #include <memory>
 #include <optional>
 #include <thread>
@@ -35,6 +36,7 @@ LocalCluster::LocalCluster(const LocalClusterOptions& options)
 
 absl::StatusOr<std::unique_ptr<LocalCluster>> LocalCluster::Create(
     const LocalClusterOptions& options) {
+  unsetenv("RAREGISTRY_CLUSTER_ID");  // It names the user's own cluster.
   std::unique_ptr<LocalCluster> cluster(new LocalCluster(options));
   for (size_t node = 0; node < cluster->size(); ++node) {
     std::vector<std::string> argv = {options.registryd, "format"};

@@ -35,6 +35,12 @@ void AddressFile::OnUpdate(const registry::ViewUpdate& update, raft::Time now) {
         "keeps expired addresses\n",
         stderr);
   }
+  if (update.listed && lines_.keeps_expired() && lines_.Text().empty()) {
+    std::fputs(
+        "registryctl watch: no address is registered, and this watch has seen "
+        "none expire, so the file is empty\n",
+        stderr);
+  }
   if (!skipped.empty()) {
     const std::string others =
         skipped.size() == 1

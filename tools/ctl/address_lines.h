@@ -29,6 +29,7 @@ class AddressLines {
   // Returns the keys whose new values are not plain addresses.
   std::vector<std::string> Apply(const registry::ViewUpdate& update,
                                  raft::Time now = {});
+  bool keeps_expired() const { return keeps_expired_; }
   // The number of expired addresses in Text.
   size_t kept() const { return keeping_ ? expired_.size() : 0; }
   // Has one line for each different address, in byte order, so that a restarted

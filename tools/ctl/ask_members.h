@@ -29,6 +29,13 @@ std::vector<Answer> AskMembers(const std::vector<std::string>& endpoints,
                                const registry::StatusRequest& request,
                                raft::Duration timeout);
 
+// Whether a node has responded, but RAREGISTRY_CLUSTER_ID has ruled it out.
+inline bool IsOfAnotherCluster(const registry::CallResult& result) {
+  const auto* failure = std::get_if<registry::Failure>(&result);
+  return failure != nullptr &&
+         failure->detail.find("RAREGISTRY_CLUSTER_ID") != std::string::npos;
+}
+
 struct FoundMembers {
   // The client address of each member that is listed but sent no status.
   std::map<std::string, std::string> silent;

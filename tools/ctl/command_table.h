@@ -89,7 +89,7 @@ In a duplicate registry, or with --own-key, registryctl releases the name before
 SIGTERM. With a check, COMMAND starts at once, and has the name only while the check passes.
 
 Exit codes:
-  123    another program took the name, so COMMAND was stopped
+  123    another program took the name, or a helper process was killed, so COMMAND was stopped
   124    the name did not become free before the timeout
   125    usage error, or the cluster refused the request or did not respond
   126    COMMAND could not be executed

@@ -71,6 +71,13 @@ TEST_F(InstanceTest, OnlyTheNameOfAnInstanceIsReleasedBeforeSigterm) {
   }
 }
 
+TEST_F(InstanceTest, TheCommandEndsWithTheProcessThatChecksIt) {
+  EXPECT_THAT(Run("registryctl run pool web v --check='kill -9 $PPID' 2>&1"
+                  " -- sleep 100",
+                  123),
+              HasSubstr("the helper process that ran the check was killed"));
+}
+
 TEST_F(InstanceTest, AnOutageDoesNotBlockAStop) {
   const Child web = StartInstance("pool", "");
   Await(web, "token ");

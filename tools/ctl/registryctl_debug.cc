@@ -128,6 +128,9 @@ std::optional<int> ForEachMember(const Invocation& ctl, const Work& work,
     if (const registry::Failure* denial = DenialIn(answer)) {
       return ctl.Report(denial->error, denial->detail);
     }
+    if (IsOfAnotherCluster(answer.result)) {
+      return ctl.Report(registry::Error::kUnavailable, DetailOf(answer.result));
+    }
   }
   // Scripts may compare the JSON field `detail`.
   return ctl.Report(registry::Error::kUnavailable,

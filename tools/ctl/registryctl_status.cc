@@ -160,6 +160,11 @@ int RunStatus(Invocation* ctl) {
   if (silent == answers.end()) {
     return StalledVoters(statuses).empty() ? kDone : kRefused;
   }
+  for (const Answer& answer : answers) {
+    if (IsOfAnotherCluster(answer.result)) {
+      std::fprintf(stderr, "  %s\n", Shown(DetailOf(answer.result)).c_str());
+    }
+  }
   ctl->SayWhatHelps(std::get<registry::Failure>(silent->result));
   return kNoAnswer;
 }

@@ -287,8 +287,11 @@ int RunWatch(Invocation* ctl) {
     }
     if (failure.has_value() && !listed && file.has_value() &&
         !std::exchange(warned, true)) {
-      std::fputs("registryctl watch: the cluster does not respond; retrying\n",
-                 stderr);
+      std::fprintf(
+          stderr,
+          "registryctl watch: the cluster does not respond; retrying\n  %s\n",
+          Shown(registry::PlainDetail(failure->error, failure->detail))
+              .c_str());
     }
     if (!news.has_value()) continue;
     listed = true;

@@ -67,12 +67,16 @@ TEST_F(ScriptsTest, JobsDeploymentsAndElections) {
 TEST_F(ScriptsTest, AJobRunsOnceInEachPeriod) {
   const std::string script = "examples/scripts/run-once.sh ";
   const std::string century = script + "--period=36500d 'a job' ";
-  Run(century + "sh -c 'kill -9 $$'", 128 + SIGKILL);
+  Run(century + "no-such-command", 125);
+  Run(century + "sh -c 'registryctl records put locks \"a job\" 1; kill -9 $$'",
+      128 + SIGKILL);
   EXPECT_EQ(Run(century + "echo again"), "");
   EXPECT_EQ(Run(script + "'a job' echo without"), "without\n");
   const std::string second = script + "--period 1s 'a job' echo 'two  words'";
   EXPECT_EQ(Run(second + " && sleep 1 && " + second),
             "two  words\ntwo  words\n");
+  Run("registryctl records put locks early.period 99999999999");
+  Run(script + "--period=1h early true", 125);
   for (const char* period : {"", "0s", "10", "30mins", "1h30m"}) {
     Run(absl::StrCat(script, "--period=", period, " job true"), 125);
   }

@@ -14,6 +14,7 @@
 #include "net/runtime/address.h"
 #include "net/runtime/event_loop.h"
 #include "registry/top/cluster_comparison.h"
+#include "tools/ctl/ask_members.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -148,6 +149,9 @@ class TopSurvey::Round {
     const bool ours = IsOurs(response);
     if (response.denied() && ours) {
       denied_.insert(response.endpoint);
+      survey_.failure_ = std::get<registry::Failure>(response.result);
+    }
+    if (given && IsOfAnotherCluster(response.result)) {
       survey_.failure_ = std::get<registry::Failure>(response.result);
     }
     const registry::StatusReply* status = response.status();

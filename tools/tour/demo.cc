@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include <cstdio>
+#include <cstdlib>
 #include <filesystem>
 #include <string>
 
@@ -17,6 +18,7 @@
 void RunUsersExample();  // the main function of examples/users.cc
 
 int main(int argc, char** argv) {
+  unsetenv("RAREGISTRY_CLUSTER_ID");  // It names the user's own cluster.
   raregistry::tools::DemoOptions options;
   options.registryd = raregistry::tools::SiblingProgram(argv[0], "registryd");
   options.application = std::filesystem::read_symlink("/proc/self/exe");

@@ -23,7 +23,7 @@ from raregistry import _tls
 from raregistry._answers import Error, Unavailable
 from raregistry._endpoints import Credentials, Endpoint
 from raregistry._http import ProtocolError, ResponseReader, encode_request
-from raregistry._requests import Abort, Effect, Exchange
+from raregistry._requests import PROBE, Abort, Effect, Exchange
 from raregistry._resolver import Address, Resolver
 
 T = TypeVar("T")
@@ -254,7 +254,9 @@ class Network:
         """Returns whether the connection can be used again."""
         endpoint, request = self._endpoints[connection.node], exchange.request
         link = connection.socket or (yield from self._connect(connection))
-        secret = self._credentials.secret(endpoint, connection.local)
+        secret = ""  # A probe may reach another cluster, and needs no secret.
+        if request is not PROBE:
+            secret = self._credentials.secret(endpoint, connection.local)
         message = encode_request(
             request, str(endpoint), endpoint.prefix, secret, exchange.expected
         )

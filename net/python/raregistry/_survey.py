@@ -143,7 +143,9 @@ class Survey:
                 for one in (results, previous)
             )
 
-        own = min(trip(nodes.current), _ROUND)
+        own = trip(nodes.current)
+        if own == math.inf:  # A node that serves may be too full to accept a probe.
+            return self._schedule()
         nearer = [node for node in results if 3 * trip(node) + _NEAR <= own]
         all_known = len(results) == len(previous) == len(nodes.addresses)
         self._due = NEVER

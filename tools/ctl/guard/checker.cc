@@ -65,7 +65,8 @@ std::string FailureOf(const ReadinessCheck& check, int status) {
     return "";
   }
   if (!check.command.empty()) {
-    return absl::StrCat("it exited with code ", code);
+    return absl::StrCat("it exited with code ", code,
+                        code == 127 ? " (command not found)" : "");
   }
   return code == kUnresolved ? "the host name cannot be resolved"
                              : std::strerror(code);

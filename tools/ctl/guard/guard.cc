@@ -423,7 +423,13 @@ class Guard {
     const raft::Duration lease = command_.client.session_ttl;
     name_is_gone_ =
         lost_ || (command_.lock && Left() < raft::Duration(lease.value() / 3));
-    const bool abandoned = child_ != 0 && ParentHasGone();
+    const bool unchecked = instance_.has_value() && instance_->unchecked();
+    if (unchecked) {
+      result_ = {kNameLost,
+                 "the helper process that ran the check was killed, so the "
+                 "command was stopped too"};
+    }
+    const bool abandoned = unchecked || (child_ != 0 && ParentHasGone());
     // When the first process of a container exits, the kernel kills all others.
     // The guard would die before it could release the name.
     const bool last = child_ == 0 && first_process_;

@@ -16,7 +16,9 @@ namespace {
 // The guard numbers its own requests from 1.
 constexpr registry::QuestionId kHoldersQuestion{uint64_t{1} << 40};
 constexpr registry::QuestionId kReleaseQuestion{uint64_t{2} << 40};
+constexpr registry::QuestionId kWaitQuestion{uint64_t{3} << 40};
 constexpr raft::Duration kReportWaitAfter = raft::Millis(2'000);
+constexpr raft::Duration kCheckerSlack = raft::Millis(2'000);
 
 bool IsToldToDrain() {
   sigset_t pending;
@@ -50,22 +52,23 @@ void InstanceName::Tend(bool stops) {
   }
   if (net::Now() >= report_wait_at_) {
     report_wait_at_ = raft::Time::Never();
-    const std::string trouble = registry::PlainDetail(
-        registry::Error::kOk, link_->program().client().trouble());
-    Perform({.news = "is not registered yet, because another program holds it "
-                     "or the cluster is not responding" +
-                     (trouble.empty() ? "" : "; " + trouble)});
+    Ask(kWaitQuestion, registry::Lookup{hold_.registry, hold_.key});
   }
   if (checker_ == nullptr || !checker_->ok()) {
     return;
   }
   while (const std::optional<std::string> failure = checker_->Next()) {
     Perform(listing_.OnCheck(*failure));
+    checked_at_ = net::Now();
   }
-  if (!checker_->ok()) {
-    Perform({.news = "is no longer checked, because the helper process that "
-                     "ran the check was killed"});
-  } else if (listing_.ended()) {
+  const ReadinessCheck& check = *command_.check;
+  if (net::Now() >
+      checked_at_ + check.interval + check.timeout + kCheckerSlack) {
+    Perform(listing_.OnCheck("its helper process does not respond"));
+    checked_at_ = net::Now();
+  }
+  unchecked_ = !checker_->ok() && !listing_.ended();
+  if (listing_.ended()) {
     checker_->Close();
   }
 }
@@ -93,6 +96,10 @@ bool InstanceName::OnEffect(const registry::ProgramEffect& effect) {
       Tell(news_, GuardReport::Kind::kDrained, 0);
     } else if (done->question == kHoldersQuestion) {
       OnHolders(done->result);
+    } else if (done->question == kWaitQuestion && !registered() &&
+               !listing_.ended()) {
+      Perform({.news = "is not registered yet, because " +
+                       WhyWaiting(done->result)});
     }
     return done->question >= kHoldersQuestion;
   }
@@ -129,6 +136,19 @@ void InstanceName::Ask(registry::QuestionId question,
                                    .deadline = net::Now() + kDrainWait,
                                    .all_holders = question == kHoldersQuestion};
   loop_->Post([this, ask] { link_->Do(ask); });
+}
+
+std::string InstanceName::WhyWaiting(const registry::CallResult& result) const {
+  const auto* reply = std::get_if<registry::ReadReply>(&result);
+  if (reply != nullptr && hold_.waits && !reply->registrations.empty()) {
+    const registry::Pid holder = reply->registrations.front().pid;
+    return "it is held by " +
+           ShownHolder(holder, IdentityOf(reply->identities, holder.session));
+  }
+  const std::string trouble = registry::PlainDetail(
+      registry::Error::kOk, link_->program().client().trouble());
+  return "the cluster is not responding" +
+         (trouble.empty() ? "" : "; " + trouble);
 }
 
 // The name is also missing after its session has expired, until the client has

@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_TOOLS_CTL_GUARD_INSTANCE_NAME_H_
 #define RAREGISTRY_TOOLS_CTL_GUARD_INSTANCE_NAME_H_
 
+#include <string>
 #include <utility>
 
 #include "net/runtime/event_loop.h"
@@ -28,10 +29,13 @@ class InstanceName {
   bool registered() const { return session_ != registry::SessionId(); }
   // Whether it has just found that an operator has removed the name.
   bool TakeRemoval() { return std::exchange(removed_, false); }
+  // Whether the process that runs the check was killed.
+  bool unchecked() const { return unchecked_; }
 
  private:
   void Perform(const Listing::Step& step);
   void Ask(registry::QuestionId question, registry::ReadOperation read);
+  std::string WhyWaiting(const registry::CallResult& result) const;
   void OnHolders(const registry::CallResult& result);
 
   const GuardedCommand& command_;
@@ -44,6 +48,8 @@ class InstanceName {
   registry::SessionId session_;   // that holds the name, or 0
   registry::SessionId asked_in_;  // its value when the holders were looked up
   raft::Time report_wait_at_ = raft::Time::Never();
+  raft::Time checked_at_ = net::Now();
+  bool unchecked_ = false;
   bool draining_ = false;
   bool removed_ = false;
 };

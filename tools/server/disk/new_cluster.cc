@@ -65,8 +65,9 @@ absl::Status RefuseWhileMembersRun(const net::RegistrydConfig& config,
              net::Listens(member.client_address, kAnswerWait);
     };
     if (!listens()) continue;
-    net::BlockingClient client(
-        {.client = net::OneMember(member.client_address)});
+    registry::ClientOptions options = net::OneMember(member.client_address);
+    options.cluster = raft::ClusterId();  // The variable is for clients.
+    net::BlockingClient client({.client = options});
     const registry::CallResult answer =
         client.Call(registry::StatusRequest{}, kAnswerWait);
     const auto* status = std::get_if<registry::StatusReply>(&answer);
