@@ -21,7 +21,10 @@ shift
 case $1 in --period | --period=*) fail "write --period before the name" ;; esac
 
 if [ -n "${period+set}" ]; then
-  command -v -- "$1" >/dev/null || fail "there is no command $1"
+  case $1 in
+    */*) [ -f "$1" ] && [ -x "$1" ] ;;
+    *) command -v -- "$1" >/dev/null ;;
+  esac || fail "cannot run $1"
   count=${period%[smhd]}
   case $count in
     "$period" | "" | 0* | *[!0-9]* | ?????????*) fail "the period must look like 90s, 5m, 1h or 7d" ;;
@@ -29,7 +32,7 @@ if [ -n "${period+set}" ]; then
   case $period in *s) unit=1 ;; *m) unit=60 ;; *h) unit=3600 ;; *d) unit=86400 ;; esac
   # A record has the start of the last period in which the command was started. It is written
   # first, so that not even a crash repeats the command. It belongs to a second lock, because the
-  # command may keep a checkpoint in the record of the first.
+  # command may keep a checkpoint in the record of the first. RAREGISTRY_TOKEN is the second's.
   set -- registryctl lock "$name.period" --timeout=0s -- sh -c '
     key=$1 length=$2 last=-1
     shift 2

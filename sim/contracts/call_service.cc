@@ -9,6 +9,22 @@
 #include "registry/actors/batch_execution.h"
 
 namespace raregistry::sim {
+namespace {
+
+// A host declines an actor whose messages only other hosts can run.
+bool HasStandIn(const HostTable& table, const HostTable::Host& full) {
+  const registry::HostActors& settings = full.settings;
+  return settings.delivery_threads == 0 ||
+         std::ranges::any_of(table.hosts(), [&settings](const auto& one) {
+           const auto serves = [&](const std::string& method) {
+             return one.second.Serves(settings.type, method);
+           };
+           return one.second.settings.delivery_threads > 0 &&
+                  std::ranges::all_of(settings.methods, serves);
+         });
+}
+
+}  // namespace
 
 void CallService::OnStart(Process caller, const registry::StartMessage& start,
                           raft::Time now, uint32_t slots) {
@@ -114,14 +130,13 @@ void CallService::ExamineType(const std::string& type) {
   int64_t batches = 0;
   int64_t work_us = 0;
   int64_t read_delay_us = 0;
-  // The other hosts may decline an actor whose messages they cannot run.
-  bool one_is_full = false;
+  bool needs_full_host = false;
   std::map<std::string, int64_t> ahead_us;  // by key
   for (const auto& [id, host] : hosts_->hosts()) {
     if (host.settings.type == type) {
       threads = std::min(threads, static_cast<int64_t>(host.settings.threads));
       read_delay_us = std::max(read_delay_us, host.read_delay_us);
-      one_is_full |= !host.has_room;
+      needs_full_host |= !host.has_room && !HasStandIn(*hosts_, host);
       batches += std::ssize(host.batches);
       for (const auto& [activation, batch] : host.batches) {
         work_us += batch.running_us;
@@ -152,7 +167,7 @@ void CallService::ExamineType(const std::string& type) {
                             hosts_->RunTimeUs(type, call->key, *call->method));
     const Instant broken_at = hosts_->BrokenAt(type, call->key);
     call->excused |= std::max(own_us, peak.needed_us) >= call->timeout_us / 2 ||
-                     HostFor(*call) == nullptr || one_is_full ||
+                     HostFor(*call) == nullptr || needs_full_host ||
                      of_caller[caller] > call->slots ||
                      (broken_at != Instant() &&
                       call->began - broken_at < Calm::kProgramsSettleUs);

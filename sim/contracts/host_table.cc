@@ -23,6 +23,12 @@ bool HostTable::OnStep(Process process, const registry::ActorsOptions& options,
   } else if (const auto* seen = std::get_if<registry::HandlersSeen>(&event);
              seen != nullptr && hosts_.contains({process, seen->host})) {
     OnHandlersSeen(&hosts_.at({process, seen->host}), *seen, now);
+  } else if (const auto* got =
+                 std::get_if<registry::ActorRequestReceived>(&event)) {
+    const registry::ActorHeader& header = *got->request.actor;
+    if (header.retry && !header.activate.empty()) {
+      refused_at_[header.activate] = calm_->now();
+    }
   } else if (const auto* run = std::get_if<registry::BatchRun>(&event)) {
     for (auto& [id, host] : hosts_) {
       if (id.first == process) {

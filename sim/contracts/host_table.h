@@ -55,6 +55,11 @@ class HostTable {
   Instant BusyAt(const std::string& type, const std::string& key) const;
   // When the actor last failed to load or start.
   Instant BrokenAt(const std::string& type, const std::string& key) const;
+  // When all hosts had last refused an actor with this key.
+  Instant RefusedAt(const std::string& key) const {
+    const auto found = refused_at_.find(key);
+    return found == refused_at_.end() ? Instant() : found->second;
+  }
   // When a handler of the actor last threw.
   Instant ThrewAt(const std::string& type, const std::string& key) const {
     const Actor* const actor = Find(type, key);
@@ -82,6 +87,7 @@ class HostTable {
   const Calm* const calm_;
   Hosts hosts_;
   std::map<std::string, Type> types_;
+  std::map<std::string, Instant> refused_at_;
 };
 
 }  // namespace raregistry::sim

@@ -74,12 +74,11 @@ void MessageWaits::Judge(const std::string& type, const std::string& key,
   const auto known = earlier.find(message.id);
   const Instant since = waits_[message.id] = std::max(
       known == earlier.end() ? now : known->second, hosts_->BusyAt(type, key));
-  // After a failed start, a host that takes no messages may get the actor as
-  // the last resort. The leader takes it away only after it has ignored the
-  // advice.
-  const Instant broken_at = hosts_->BrokenAt(type, key);
+  // A host that takes no messages keeps an actor that all hosts have refused.
+  // The leader takes the actor away only after its advice was ignored.
+  const Instant refused_at = hosts_->RefusedAt(key);
   const int64_t backoff_us =
-      broken_at != Instant() && now - broken_at < 3 * kIgnoredAdviceUs
+      refused_at != Instant() && now - refused_at < 3 * kIgnoredAdviceUs
           ? kIgnoredAdviceUs
           : 0;
   if (now - since > calm_->longest_wait_us() + backoff_us) {

@@ -72,10 +72,11 @@ TEST_F(InstanceTest, OnlyTheNameOfAnInstanceIsReleasedBeforeSigterm) {
 }
 
 TEST_F(InstanceTest, TheCommandEndsWithTheProcessThatChecksIt) {
-  EXPECT_THAT(Run("registryctl run pool web v --check='kill -9 $PPID' 2>&1"
-                  " -- sleep 100",
-                  123),
-              HasSubstr("the helper process that ran the check was killed"));
+  EXPECT_THAT(
+      Run("registryctl run pool web v --check='kill -9 $PPID' 2>&1"
+          " -- sh -c '(trap \"sleep 0.3\" TERM; sleep 100 & wait) & wait'",
+          123),
+      HasSubstr("the helper process that ran the check was killed"));
 }
 
 TEST_F(InstanceTest, AnOutageDoesNotBlockAStop) {
