@@ -140,7 +140,7 @@ TEST(GeneratorCensusTest, EveryFieldOfEveryFaultHasItsWholeRange) {
       census.Add(timed, 2'000'000);
     }
   });
-  EXPECT_EQ(census.kinds().size(), 42U);
+  EXPECT_EQ(census.kinds().size(), 43U);
   EXPECT_THAT(census.Missing(), testing::IsEmpty());
 }
 

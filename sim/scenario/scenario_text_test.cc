@@ -126,6 +126,7 @@ TEST(ScenarioTextTest, EveryFaultIsReadBackEqual) {
   }
   // An operator's request needs a time, and a change of members needs a member.
   std::erase_if(scenario.plan.lingering, HasTrait<kNeedsOperator>);
+  std::erase(scenario.plan.lingering, Fault(EndFaults()));
   std::erase(scenario.plan.faults, TimedFault{7, Reconfigure()});
   const Scenario read = Read(ToText(scenario)).scenario;
   ASSERT_EQ(read.plan.faults.size(), 2 * (std::variant_size_v<Fault> - 3) - 1);
@@ -249,8 +250,8 @@ TEST(ScenarioTextTest, LeavesOutWhatIsUsual) {
 
 TEST(ScenarioTextTest, ErrorsNameTheLineAndTheField) {
   EXPECT_EQ(ErrorOf("seed 1\n\nsede 2\n"),
-            "line 3: a line begins with seed, config, at, heal, then, op, "
-            "workload, steps, disable or "
+            "line 3: a line begins with seed, config, at, when, and, random, "
+            "heal, then, op, workload, steps, disable or "
             "expect, not \"sede\"");
   EXPECT_EQ(ErrorOf("at 5 PowerCut dwn_us=3"),
             "line 1: no field \"dwn_us\" here; there are down");
