@@ -21,8 +21,12 @@ constexpr MetricHelpEntry kMetricHelp[] = {
     {"raregistry_build_info",
      "Always 1. The label contains the node's release number."},
     {"raregistry_certificate_expiry_timestamp_seconds",
-     "The earliest expiration time of any certificate or revocation list in a "
+     "The earliest expiration time of the certificates or revocation lists in "
+     "use in a "
      "TLS file, as a Unix timestamp."},
+    {"raregistry_certificate_renewal_timestamp_seconds",
+     "When the renewal of a certificate in use becomes overdue, as a Unix "
+     "timestamp."},
     {"raregistry_certificates_current",
      "Whether the node uses the TLS files that are now on disk."},
     {"raregistry_cluster_version",

@@ -293,6 +293,15 @@ void AddTls(const NodeMetrics& figures, Exposition* out) {
     }
   }
   for (const auto& [listener, tls] : figures.tls) {
+    for (const auto& [file, time] :
+         {std::pair{"tls.crt", tls.own_renew_by},
+          std::pair{"ca.crt", tls.trusted_renew_by}}) {
+      if (time == 0) continue;
+      out->Add("raregistry_certificate_renewal_timestamp_seconds", "gauge",
+               time, absl::StrCat(label(listener), ",file=\"", file, "\""));
+    }
+  }
+  for (const auto& [listener, tls] : figures.tls) {
     out->Add("raregistry_certificates_current", "gauge",
              static_cast<int>(tls.current), label(listener));
   }

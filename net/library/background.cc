@@ -43,20 +43,19 @@ constexpr char kRelayedCallRefused[] =
 
 }  // namespace
 
-// A program that requires mutual TLS relies on its files, so it reports a new
-// file that is rejected, such as a revocation list that does not take effect.
+// Every program reports a revocation that does not take effect. A program that
+// requires mutual TLS relies on its other files too.
 std::shared_ptr<net::TlsGate> Background::OpenGateToCluster(const Tls& tls) {
   if (tls.cluster_folder.empty()) return nullptr;
   net::TlsOptions options{.folder = tls.cluster_folder,
-                          .tells_connections = false};
-  if (tls.policy.mutual_tls) {
-    options.tell = [queue = queue_](bool trouble, const std::string& text) {
-      if (!trouble) return;
-      queue->Post([text](Background* self) {
-        self->report_(Problem(Code::kInvalid, "TLS: " + text + "."));
-      });
-    };
-  }
+                          .tells_connections = false,
+                          .tells_only_lists = !tls.policy.mutual_tls};
+  options.tell = [queue = queue_](bool trouble, const std::string& text) {
+    if (!trouble) return;
+    queue->Post([text](Background* self) {
+      self->report_(Problem(Code::kInvalid, "TLS: " + text + "."));
+    });
+  };
   return net::TlsGate::OpenLater(options);
 }
 

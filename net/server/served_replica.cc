@@ -14,9 +14,10 @@ void DescribeCertificates(const ServerGates& gates, top::Upkeep* out) {
   int64_t first_end = INT64_MAX;
   for (const auto& [listener, tls] : gates.figures()) {
     if (!tls.current) out->set_files_rejected(true);
-    if (now < tls.renew_by) continue;
-    for (const int64_t end : {tls.own_ends, tls.trusted_ends}) {
-      if (end != 0) first_end = std::min(first_end, end);
+    for (const auto& [end, renew_by] :
+         {std::pair(tls.own_ends, tls.own_renew_by),
+          std::pair(tls.trusted_ends, tls.trusted_renew_by)}) {
+      if (end != 0 && now >= renew_by) first_end = std::min(first_end, end);
     }
   }
   if (first_end == INT64_MAX) return;

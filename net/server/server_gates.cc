@@ -2,6 +2,7 @@
 
 #include <map>
 #include <mutex>
+#include <set>
 
 #include "absl/strings/str_cat.h"
 #include "net/runtime/event_loop.h"
@@ -51,6 +52,11 @@ PlaintextFrom ForPeers(const TlsSettings& settings) {
                                   : PlaintextFrom::kNobody;
 }
 
+// The HTTP front end presents no certificate that is for servers only.
+bool NeedsClientUse(const TlsSettings& settings) {
+  return settings.serves_http && settings.certificates_required;
+}
+
 const std::string& PeerHost(const TlsSettings& settings) {
   return settings.peer_name.empty() ? settings.peer_host : settings.peer_name;
 }
@@ -71,15 +77,8 @@ std::string FaultOf(const Certificates& used, bool dials) {
                       VerifyErrorText(error, folder));
 }
 
-// Returns null if the files cannot be used; ServerGates::Check says why.
-std::shared_ptr<const Certificates> FilesOnDisk(const std::string& folder) {
-  absl::StatusOr<CertificateFiles> files = ReadCertificateFiles(folder);
-  if (!files.ok()) return nullptr;
-  return UseCertificates(*std::move(files)).value_or(nullptr);
-}
-
 std::string FaultOfDirectory(const std::string& folder, bool dials) {
-  const std::shared_ptr<const Certificates> files = FilesOnDisk(folder);
+  const std::shared_ptr<const Certificates> files = CertificatesOnDisk(folder);
   return files == nullptr ? "" : FaultOf(*files, dials);
 }
 
@@ -117,8 +116,11 @@ std::vector<std::string> ServerGates::CertificateFaults(
   };
   check(settings.peers, /*dials=*/true,
         "nodes that use the same ca.crt will reject this node");
-  check(settings.clients, settings.serves_http,
-        settings.serves_http
+  check(settings.clients, NeedsClientUse(settings),
+        NeedsClientUse(settings)
+            ? "with client_certificates = required, HTTP requests that read or "
+              "write names will fail"
+        : settings.serves_http
             ? "HTTP requests that read or write names will fail"
             : "TLS connections from clients may fail");
   return faults;
@@ -145,6 +147,21 @@ std::vector<std::string> ServerGates::Warnings(const TlsSettings& settings) {
   return warnings;
 }
 
+std::vector<std::string> ServerGates::ListWarnings(
+    const TlsSettings& settings) {
+  std::vector<std::string> warnings;
+  for (const std::string& folder : std::set{settings.peers, settings.clients}) {
+    const std::shared_ptr<const Certificates> files =
+        CertificatesOnDisk(folder);
+    if (files == nullptr) continue;
+    for (const std::string& text :
+         files->revocations.Warnings(/*waits_for_peer=*/false)) {
+      warnings.push_back(absl::StrCat(folder, "/crl.pem: ", text));
+    }
+  }
+  return warnings;
+}
+
 std::shared_ptr<const Certificates> ServerGates::FilesInUse(
     const std::string& folder, bool of_peers) const {
   const bool clients = folder == settings_.clients;
@@ -158,6 +175,7 @@ absl::StatusOr<std::unique_ptr<ServerGates>> ServerGates::Open(
     const TlsSettings& settings, const Log& log, const ServerGates* replaced) {
   auto gates = std::make_unique<ServerGates>();
   gates->settings_ = settings;
+  *gates->needs_client_use_ = NeedsClientUse(settings);
   gates->say_ = replaced == nullptr ? SayOnce(log) : replaced->say_;
   const auto open = [&](std::shared_ptr<TlsGate>* gate,
                         const TlsOptions& options) {
@@ -182,14 +200,18 @@ absl::StatusOr<std::unique_ptr<ServerGates>> ServerGates::Open(
                                    .tell = gates->say_});
   }
   if (!settings.clients.empty()) {
-    TlsOptions clients{.folder = settings.clients,
-                       .plaintext_from = ForClients(settings),
-                       .both_certified = settings.certificates_required,
-                       .serves = true,
-                       .own_host = settings.client_host,
-                       // Only the HTTP front end is a client of the members.
-                       .verifies_own = settings.serves_http,
-                       .tell = gates->say_};
+    TlsOptions clients{
+        .folder = settings.clients,
+        .plaintext_from = ForClients(settings),
+        .both_certified = settings.certificates_required,
+        .serves = true,
+        .own_host = settings.client_host,
+        // Only the HTTP front end is a client of the members.
+        .verifies_own = settings.serves_http,
+        .needs_client_use =
+            [needs = gates->needs_client_use_] { return needs->load(); },
+        .withholds_server_only = true,
+        .tell = gates->say_};
     if (status.ok()) status = open(&gates->clients_, clients);
     // The HTTP front end checks each request separately, because health checks
     // need neither TLS nor a certificate.
@@ -207,18 +229,18 @@ absl::StatusOr<std::unique_ptr<ServerGates>> ServerGates::Open(
 
 absl::Status ServerGates::CheckNewFolders(const TlsSettings& next) const {
   const auto new_fault = [](const std::shared_ptr<TlsGate>& gate,
-                            const std::string& after) -> std::string {
+                            const std::string& after,
+                            bool dials) -> std::string {
     if (gate == nullptr || after.empty()) return "";
     const std::shared_ptr<const Certificates> before = gate->certificates();
-    return before->files.folder != after &&
-                   FaultOf(*before, /*dials=*/true).empty()
-               ? FaultOfDirectory(after, /*dials=*/true)
+    return before->files.folder != after && FaultOf(*before, dials).empty()
+               ? FaultOfDirectory(after, dials)
                : "";
   };
-  std::string fault = new_fault(peers_, next.peers);
+  std::string fault = new_fault(peers_, next.peers, /*dials=*/true);
   // Without HTTP, the ca.crt for clients need not cover the node's certificate.
   if (fault.empty() && next.serves_http) {
-    fault = new_fault(clients_, next.clients);
+    fault = new_fault(clients_, next.clients, NeedsClientUse(next));
   }
   return fault.empty() ? absl::OkStatus() : absl::InvalidArgumentError(fault);
 }
@@ -252,14 +274,14 @@ std::vector<std::string> ServerGates::LostProtections(
                                      const std::string& folder) {
     const std::shared_ptr<const Certificates> before = gate.certificates();
     if (folder.empty() || folder == before->files.folder) return;
-    const std::shared_ptr<const Certificates> after = FilesOnDisk(folder);
-    if (after != nullptr &&
-        after->revocations.list_count() < before->revocations.list_count()) {
-      lost.push_back(
-          absl::StrCat(folder, " has fewer revocation lists in crl.pem than ",
-                       before->files.folder,
-                       "; certificates revoked only by the removed lists are "
-                       "now accepted again"));
+    const std::shared_ptr<const Certificates> after =
+        CertificatesOnDisk(folder);
+    const std::string loss =
+        after == nullptr ? ""
+                         : after->revocations.LossSince(before->revocations);
+    if (!loss.empty()) {
+      lost.push_back(absl::StrCat("in place of ", before->files.folder, ", ",
+                                  folder, " ", loss));
     }
   };
   if (peers_ != nullptr) {
@@ -295,10 +317,11 @@ bool ServerGates::Change(const TlsSettings& settings) {
   }
   // No client could connect without a CA. Open then reads ca.crt, or fails.
   if (settings.certificates_required && clients_ != nullptr &&
-      clients_->figures().trusted_ends == 0) {
+      !clients_->certificates()->trusts) {
     return false;
   }
   settings_ = settings;
+  *needs_client_use_ = NeedsClientUse(settings_);
   if (peers_ != nullptr) {
     peers_->SetPlaintext(ForPeers(settings_), settings_.plaintext_peers);
   }

@@ -3,6 +3,7 @@
 #ifndef RAREGISTRY_NET_SERVER_SERVER_GATES_H_
 #define RAREGISTRY_NET_SERVER_SERVER_GATES_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -52,6 +53,8 @@ class ServerGates {
       const TlsSettings& settings);
   // These faults, and the settings that protect less than they seem to.
   static std::vector<std::string> Warnings(const TlsSettings& settings);
+  // The parts of each crl.pem that have no effect. Open gates log these.
+  static std::vector<std::string> ListWarnings(const TlsSettings& settings);
   // For a directory that `replaced` also uses, the loaded files stay in use
   // unless the files on disk are acceptable replacements.
   static absl::StatusOr<std::unique_ptr<ServerGates>> Open(
@@ -83,6 +86,8 @@ class ServerGates {
 
   TlsSettings settings_;
   std::function<void(bool trouble, const std::string&)> say_;
+  const std::shared_ptr<std::atomic<bool>> needs_client_use_ =
+      std::make_shared<std::atomic<bool>>();
   std::shared_ptr<TlsGate> peers_, clients_, http_, to_members_;
 };
 

@@ -9,6 +9,7 @@
 #include "net/setup/enrollment.h"
 #include "net/setup/format.h"
 #include "net/setup/memory_limit.h"
+#include "net/tls/revocation_file.h"
 
 namespace raregistry::net {
 namespace {
@@ -27,9 +28,13 @@ uint64_t FeatureBytes(const RegistrydConfig& config) {
   constexpr uint64_t kFeatureBytes = 4 << 20;
   const auto recorder = static_cast<uint64_t>(config.recorder_mib) << 20;
   const bool tls = !config.peer_tls.empty() || !config.client_tls.empty();
+  const uint64_t lists = MemoryForRevocations(config.peer_tls) +
+                         (config.client_tls == config.peer_tls
+                              ? 0
+                              : MemoryForRevocations(config.client_tls));
   // A checkpoint has up to 1/16 of the recorder's size, and is copied once.
   return (HasRecorder(config) ? kFeatureBytes + recorder + recorder / 8 : 0) +
-         (tls ? kFeatureBytes : 0) +
+         (tls ? kFeatureBytes + lists : 0) +
          (config.http_listen.empty() ? 0 : kFeatureBytes);
 }
 

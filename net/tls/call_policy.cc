@@ -9,6 +9,7 @@ TlsOptions OptionsForCalls(const std::string& folder, CallPolicy policy,
                                               : PlaintextFrom::kEverybody,
           .dials_plaintext = !policy.mutual_tls,
           .both_certified = policy.mutual_tls,
+          .withholds_server_only = role != CallRole::kDirect,
           .between_programs = true,
           .marks_direct = role == CallRole::kDirect};
 }

@@ -6,19 +6,16 @@
 
 #include <algorithm>
 #include <asio/ip/address.hpp>
-#include <cerrno>
 #include <ctime>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "net/runtime/descriptors.h"
 #include "net/runtime/linked_symbols.h"
 #include "net/tls/direct_mark.h"
+#include "net/tls/read_file.h"
 
 namespace raregistry::net {
 namespace {
@@ -28,7 +25,6 @@ constexpr size_t kFileBytesMax = 1 << 20;
 struct Free {
   void operator()(BIO* bio) const { BIO_free(bio); }
   void operator()(X509* one) const { X509_free(one); }
-  void operator()(X509_CRL* list) const { X509_CRL_free(list); }
   void operator()(X509_STORE_CTX* chain) const { X509_STORE_CTX_free(chain); }
   void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
   void operator()(GENERAL_NAMES* names) const { GENERAL_NAMES_free(names); }
@@ -50,36 +46,6 @@ absl::Status CheckLinkedOpenSsl() {
           IncompatibleLibraryMessage("TLS library", common));
     }
   }
-  return absl::OkStatus();
-}
-
-// Empty if there is no such file.
-absl::Status ReadFile(const std::filesystem::path& path, std::string* bytes,
-                      bool* exists) {
-  std::error_code error;
-  *exists = std::filesystem::exists(path, error);
-  if (!*exists && !error) return absl::OkStatus();
-  ReserveStandardDescriptors();
-  std::ifstream file(path, std::ios::binary);
-  if (!file.is_open() && IsDescriptorShortage(errno)) {
-    return absl::UnavailableError(
-        path.string() + ": cannot be read, because no file descriptor is free");
-  }
-  std::string text;
-  for (char piece[4096]; file.good() && text.size() <= kFileBytesMax;) {
-    file.read(piece, sizeof(piece));
-    text.append(piece, static_cast<size_t>(file.gcount()));
-  }
-  if (file.bad() || !file.eof() || text.size() > kFileBytesMax) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        path.string(),
-        file.is_open()
-            ? ": the file is too large to be a certificate file"
-            : ": cannot be read; check the file's owner and permissions"));
-  }
-  // Editors of Windows begin a file with such a mark.
-  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
-  *bytes = std::move(text);
   return absl::OkStatus();
 }
 
@@ -107,14 +73,13 @@ bool EndsInBeginLine(std::string_view bytes) {
          (kBegin.starts_with(last) || last.starts_with(kBegin));
 }
 
-// Returns all PEM objects of one type, or none if the text is corrupt or
-// truncated anywhere.
-template <typename T>
-std::vector<Owned<T>> ReadAll(const std::string& bytes,
-                              T* (*read)(BIO*, T**, pem_password_cb*, void*)) {
-  std::vector<Owned<T>> found;
+// Returns all certificates, or none if the text is corrupt or truncated
+// anywhere.
+std::vector<Owned<X509>> ReadAll(const std::string& bytes) {
+  std::vector<Owned<X509>> found;
   const Owned<BIO> reader = Reader(bytes);
-  while (T* one = read(reader.get(), nullptr, &NoPassword, nullptr)) {
+  while (X509* one =
+             PEM_read_bio_X509(reader.get(), nullptr, &NoPassword, nullptr)) {
     found.emplace_back(one);
   }
   // OpenSSL reports the regular end of the text as an error too.
@@ -125,34 +90,6 @@ std::vector<Owned<T>> ReadAll(const std::string& bytes,
   return found;
 }
 
-int64_t SecondsOf(const ASN1_TIME* time) {
-  std::tm parts = {};
-  if (time == nullptr || ASN1_TIME_to_tm(time, &parts) != 1) return 0;
-  return timegm(&parts);
-}
-
-int64_t FirstEnd(const std::vector<Owned<X509>>& certificates) {
-  int64_t first = 0;
-  for (const Owned<X509>& one : certificates) {
-    const int64_t end = EndOf(one.get());
-    if (first == 0 || end < first) first = end;
-  }
-  return first;
-}
-
-// A certificate that lives for days is normally renewed by a program, and is
-// always within 14 days of its end.
-void NoteRenewals(const std::vector<Owned<X509>>& certificates,
-                  Certificates* out) {
-  constexpr int64_t kNoticeSeconds = int64_t{14} * 86'400;
-  for (const Owned<X509>& one : certificates) {
-    const int64_t end = EndOf(one.get());
-    const int64_t notice =
-        std::min(kNoticeSeconds, (end - BeginOf(one.get())) / 5);
-    out->renew_by = std::min(out->renew_by, end - notice);
-  }
-}
-
 absl::Status LoadOwnCertificate(Certificates* out) {
   const CertificateFiles& files = out->files;
   SSL_CTX* context = out->context.get();
@@ -161,8 +98,7 @@ absl::Status LoadOwnCertificate(Certificates* out) {
                  "is missing or empty");
   }
   if (files.certificate.empty()) return absl::OkStatus();
-  const std::vector<Owned<X509>> chain =
-      ReadAll(files.certificate, &PEM_read_bio_X509);
+  const std::vector<Owned<X509>> chain = ReadAll(files.certificate);
   if (chain.empty()) {
     return Wrong(files, "tls.crt",
                  "has no certificate in PEM format, or is truncated");
@@ -188,10 +124,11 @@ absl::Status LoadOwnCertificate(Certificates* out) {
   }
   for (size_t i = 1; i < chain.size(); ++i) {
     SSL_CTX_add1_chain_cert(context, chain[i].get());
+    out->revocations.AddOwnIssuer(chain[i].get());
   }
   out->own = true;
-  out->own_ends = FirstEnd(chain);
-  NoteRenewals(chain, out);
+  out->server_only =
+      X509_check_purpose(chain[0].get(), X509_PURPOSE_SSL_CLIENT, 0) == 0;
   return absl::OkStatus();
 }
 
@@ -201,8 +138,7 @@ absl::Status SayWhomWeTrust(Certificates* out) {
   // Every certificate in ca.crt is trusted, even if it is not a root.
   X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
   if (!files.trusted.empty()) {
-    const std::vector<Owned<X509>> authorities =
-        ReadAll(files.trusted, &PEM_read_bio_X509);
+    const std::vector<Owned<X509>> authorities = ReadAll(files.trusted);
     if (authorities.empty()) {
       return Wrong(files, "ca.crt",
                    "has no certificate in PEM format, or is truncated");
@@ -210,33 +146,26 @@ absl::Status SayWhomWeTrust(Certificates* out) {
     for (const Owned<X509>& one : authorities) {
       X509_STORE_add_cert(store, one.get());
       out->revocations.AddAuthority(one.get());
+      out->trusted_expiry.Add(one.get());
       SSL_CTX_add_client_CA(out->context.get(), one.get());
     }
     out->trusts = true;
-    out->trusted_ends = FirstEnd(authorities);
-    NoteRenewals(authorities, out);
   }
-  if (files.has_list_file) {
-    const std::vector<Owned<X509_CRL>> lists =
-        ReadAll(files.revoked, &PEM_read_bio_X509_CRL);
-    if (lists.empty()) {
-      return Wrong(
-          files, "crl.pem",
-          "has no certificate revocation list in PEM format, or is truncated");
-    }
-    for (const Owned<X509_CRL>& list : lists) {
-      const int64_t end = SecondsOf(X509_CRL_get0_nextUpdate(list.get()));
-      if (list == lists.front() || end < out->revoked_ends) {
-        out->revoked_ends = end;
-      }
-      out->revocations.AddList(list.get());
+  out->revocations.SetFile(files.revoked.get());
+  if (files.revoked == nullptr) return absl::OkStatus();
+  for (const auto& list : files.revoked->lists) {
+    const int64_t end = list->next_update();
+    if (out->revoked_ends == 0 || (end != 0 && end < out->revoked_ends)) {
+      out->revoked_ends = end;
     }
   }
   return absl::OkStatus();
 }
 
-int VerifyChain(const Certificates& trust, X509* leaf, STACK_OF(X509) * behind,
-                int purpose, uint64_t flags) {
+// Calls `use` with the chain if it is valid, and then returns its result.
+template <typename Use>
+int BuildChain(const Certificates& trust, X509* leaf, STACK_OF(X509) * behind,
+               int purpose, uint64_t flags, const Use& use) {
   const Owned<X509_STORE_CTX> chain(X509_STORE_CTX_new());
   if (chain == nullptr ||
       X509_STORE_CTX_init(chain.get(),
@@ -249,13 +178,65 @@ int VerifyChain(const Certificates& trust, X509* leaf, STACK_OF(X509) * behind,
   X509_STORE_CTX_set_flags(chain.get(), flags);
   const bool valid = X509_verify_cert(chain.get()) == 1;
   ERR_clear_error();
-  if (!valid) {
-    const int error = X509_STORE_CTX_get_error(chain.get());
-    return error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error;
+  if (valid) return use(X509_STORE_CTX_get0_chain(chain.get()));
+  const int error = X509_STORE_CTX_get_error(chain.get());
+  return error == X509_V_OK ? X509_V_ERR_UNSPECIFIED : error;
+}
+
+X509* AnchorOf(const STACK_OF(X509) * chain) {
+  return sk_X509_value(chain, sk_X509_num(chain) - 1);
+}
+
+// `chain` is verified. Notes the CA of an accepted peer as being in use.
+int JudgeChain(const Certificates& trust, const STACK_OF(X509) * chain,
+               bool of_peer) {
+  if (trust.revocations.Revokes(chain, of_peer)) return X509_V_ERR_CERT_REVOKED;
+  if (of_peer) trust.trusted_expiry.NoteUse(AnchorOf(chain));
+  return X509_V_OK;
+}
+
+int VerifyChain(const Certificates& trust, X509* leaf, STACK_OF(X509) * behind,
+                int purpose, uint64_t flags) {
+  const bool of_peer = leaf != SSL_CTX_get0_certificate(trust.context.get());
+  return BuildChain(trust, leaf, behind, purpose, flags, [&](auto* chain) {
+    return JudgeChain(trust, chain, of_peer);
+  });
+}
+
+// All of tls.crt counts if ca.crt does not cover it.
+void NoteOwnChain(Certificates* out) {
+  X509* leaf = SSL_CTX_get0_certificate(out->context.get());
+  STACK_OF(X509)* behind = nullptr;
+  SSL_CTX_get0_chain_certs(out->context.get(), &behind);
+  out->own_expiry = Expiry::Of(leaf);
+  const auto include = [out](const STACK_OF(X509) * chain, int count) {
+    for (int i = 0; i < count; ++i) {
+      out->own_expiry.Include(Expiry::Of(sk_X509_value(chain, i)));
+    }
+  };
+  const auto note = [&](const STACK_OF(X509) * chain) {
+    X509* anchor = AnchorOf(chain);
+    include(chain, sk_X509_num(chain) - 1);
+    // Peers may trust only a root above the anchor. They also need the copy of
+    // the anchor that is in tls.crt.
+    for (const X509* one : out->revocations.TrustedChainFrom(anchor)) {
+      out->trusted_expiry.NoteUse(one);
+    }
+    for (int i = 0; i < sk_X509_num(behind); ++i) {
+      X509* sent = sk_X509_value(behind, i);
+      if (X509_cmp(sent, anchor) == 0 && X509_self_signed(sent, 0) != 1) {
+        out->own_expiry.Include(Expiry::Of(sent));
+      }
+    }
+    return X509_V_OK;
+  };
+  for (const uint64_t flags : {0, X509_V_FLAG_NO_CHECK_TIME}) {
+    if (BuildChain(*out, leaf, behind, X509_PURPOSE_ANY, flags, note) ==
+        X509_V_OK) {
+      return;
+    }
   }
-  return trust.revocations.Revokes(X509_STORE_CTX_get0_chain(chain.get()))
-             ? X509_V_ERR_CERT_REVOKED
-             : X509_V_OK;
+  include(behind, sk_X509_num(behind));
 }
 
 std::string AddressText(const ASN1_OCTET_STRING* bytes) {
@@ -283,16 +264,17 @@ absl::StatusOr<CertificateFiles> ReadCertificateFiles(
                      "and, to present a certificate, tls.crt and tls.key"));
   }
   CertificateFiles files{.folder = folder};
-  for (const auto& [name, bytes] :
-       {std::pair{"tls.crt", &files.certificate},
-        std::pair{"tls.key", &files.key}, std::pair{"ca.crt", &files.trusted},
-        std::pair{"crl.pem", &files.revoked}}) {
-    bool exists = false;
-    const absl::Status read =
-        ReadFile(std::filesystem::path(folder) / name, bytes, &exists);
-    if (!read.ok()) return read;
-    if (bytes == &files.revoked) files.has_list_file = exists;
+  for (const auto& [name, bytes] : {std::pair{"/tls.crt", &files.certificate},
+                                    std::pair{"/tls.key", &files.key},
+                                    std::pair{"/ca.crt", &files.trusted}}) {
+    absl::StatusOr<std::string> read =
+        ReadTlsFile(folder + name, kFileBytesMax);
+    if (!read.ok()) return read.status();
+    *bytes = *std::move(read);
   }
+  const auto revoked = ReadRevocationFile(folder);
+  if (!revoked.ok()) return revoked.status();
+  files.revoked = *revoked;
   return files;
 }
 
@@ -327,17 +309,29 @@ absl::StatusOr<std::shared_ptr<const Certificates>> UseCertificates(
   if (absl::Status trust = SayWhomWeTrust(made.get()); !trust.ok()) {
     return trust;
   }
+  if (made->own) {
+    NoteOwnChain(made.get());
+    made->server_only |=  // A CA can restrict the use too.
+        VerifyOwn(*made, X509_PURPOSE_SSL_CLIENT) == X509_V_ERR_INVALID_PURPOSE;
+  }
   return made;
+}
+
+std::shared_ptr<const Certificates> CertificatesOnDisk(
+    const std::string& folder) {
+  absl::StatusOr<CertificateFiles> files = ReadCertificateFiles(folder);
+  if (!files.ok()) return nullptr;
+  return UseCertificates(*std::move(files)).value_or(nullptr);
 }
 
 // OpenSSL reports the leaf, at depth 0, after all its issuers.
 int CheckRevocation(const Certificates& trust, int fine,
                     X509_STORE_CTX* chain) {
-  if (fine != 1 || X509_STORE_CTX_get_error_depth(chain) != 0 ||
-      !trust.revocations.Revokes(X509_STORE_CTX_get0_chain(chain))) {
-    return fine;
-  }
-  X509_STORE_CTX_set_error(chain, X509_V_ERR_CERT_REVOKED);
+  if (fine != 1 || X509_STORE_CTX_get_error_depth(chain) != 0) return fine;
+  const int error =
+      JudgeChain(trust, X509_STORE_CTX_get0_chain(chain), /*of_peer=*/true);
+  if (error == X509_V_OK) return fine;
+  X509_STORE_CTX_set_error(chain, error);
   return 0;
 }
 

@@ -14,6 +14,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "net/tls/expiry.h"
 #include "net/tls/revocations.h"
 
 namespace raregistry::net {
@@ -25,8 +26,8 @@ namespace raregistry::net {
 //   - crl.pem: revocation lists; optional
 struct CertificateFiles {
   std::string folder;
-  std::string certificate, key, trusted, revoked;  // their bytes; empty: none
-  bool has_list_file = false;  // crl.pem exists, even if it is empty
+  std::string certificate, key, trusted;  // their bytes; empty: none
+  std::shared_ptr<const RevocationFile> revoked = nullptr;
   bool operator==(const CertificateFiles&) const = default;
 };
 
@@ -38,14 +39,12 @@ absl::StatusOr<CertificateFiles> ReadCertificateFiles(
 struct Certificates {
   CertificateFiles files;
   std::shared_ptr<SSL_CTX> context;
-  bool own = false;     // there is a tls.crt
-  bool trusts = false;  // there is a ca.crt
-  // The earliest expiry in each file, as Unix time; 0 if there is none.
-  int64_t own_ends = 0;
-  int64_t trusted_ends = 0;
-  int64_t revoked_ends = 0;  // when the next revocation list is due
-  // When the renewal of a certificate in tls.crt or ca.crt becomes overdue.
-  int64_t renew_by = INT64_MAX;
+  bool own = false;          // there is a tls.crt
+  bool trusts = false;       // there is a ca.crt
+  bool server_only = false;  // tls.crt does not allow client authentication
+  Expiry own_expiry;
+  AuthorityExpiry trusted_expiry;
+  int64_t revoked_ends = 0;  // when the next revocation list is due; 0: never
   Revocations revocations;
 };
 
@@ -53,8 +52,12 @@ struct Certificates {
 absl::StatusOr<std::shared_ptr<const Certificates>> UseCertificates(
     CertificateFiles files);
 
+// Reads and parses a directory. Returns null if it cannot be used.
+std::shared_ptr<const Certificates> CertificatesOnDisk(
+    const std::string& folder);
+
 // For OpenSSL's verify callback. Returns 0 if `chain` is revoked, and otherwise
-// `fine`.
+// `fine`. Notes the CA of an accepted chain as being in use.
 int CheckRevocation(const Certificates& trust, int fine, X509_STORE_CTX* chain);
 
 // These return X509_V_OK, or the reason why `trust` rejects the certificate.

@@ -152,6 +152,7 @@ void TlsHandshake::BeginTls() {
     // Many programs have a certificate for client use only. A caller does not
     // check the server's name either.
     if (terms_.between_programs) SSL_set_purpose(ssl, X509_PURPOSE_ANY);
+    if (terms_.withholds_server_only && own.server_only) SSL_certs_clear(ssl);
     SSL_set_verify(ssl, SSL_VERIFY_PEER, &Verify);
     SSL_set_connect_state(ssl);
   }

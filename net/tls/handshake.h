@@ -27,6 +27,7 @@ struct HandshakeTerms {
   bool old_clients = false;
   bool between_programs = false;
   bool marks_direct = false;
+  bool withholds_server_only = false;
   std::string name;     // that the certificate must have; empty: any
   std::string address;  // the address of the other side
   Gate::GivenUp given_up;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cstdio>
 #include <cstdlib>
 #include <string_view>
 
@@ -53,6 +54,12 @@ std::string WhyNoMutualTls(const std::string& folder) {
   return absl::StrCat(folder, "/tls.crt: ", VerifyErrorText(error, folder));
 }
 
+void PrintTlsWarning(bool trouble, const std::string& text) {
+  if (trouble) {
+    std::fprintf(stderr, "raregistry: warning: TLS: %s\n", text.c_str());
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<CallPolicy> ReadCallPolicy(CallPolicy options,
@@ -92,9 +99,12 @@ std::shared_ptr<TlsGate> TlsOfEnvironment() {
   const Own* own = newest.load();
   while (own == nullptr || own->process != getpid()) {
     const std::string folder = TlsDirectoryOfEnvironment();
+    const TlsOptions options{.folder = folder,
+                             .tell = &PrintTlsWarning,
+                             .tells_connections = false,
+                             .tells_only_lists = true};
     const auto* made = new Own{
-        getpid(),
-        folder.empty() ? nullptr : TlsGate::OpenLater({.folder = folder})};
+        getpid(), folder.empty() ? nullptr : TlsGate::OpenLater(options)};
     if (newest.compare_exchange_strong(own, made)) return made->gate;
     delete made;  // another thread was first
   }

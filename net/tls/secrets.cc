@@ -84,10 +84,13 @@ absl::StatusOr<std::string> ReadSecretOfEnvironment() {
         "name; use RAREGISTRY_SECRET for the secret itself");
   }
   std::string line;
-  std::getline(file, line);
+  for (char c = 0;
+       line.size() <= 2 * kSecretTextMax && file.get(c) && c != '\n';) {
+    line += c;
+  }
   // Windows PowerShell writes a byte order mark, by default that of UTF-16.
   if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") ||
-      line.substr(0, 2).find('\0') != std::string::npos) {
+      (line.size() > 1 && (line[0] == '\0') != (line[1] == '\0'))) {
     return absl::InvalidArgumentError(absl::StrCat(
         "RAREGISTRY_SECRET_FILE: ", path, " is UTF-16; save it as UTF-8"));
   }

@@ -1,6 +1,7 @@
 #include "net/tls/tls_files.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <ctime>
@@ -19,21 +20,21 @@ constexpr char kUnverifiedList[] =
     "a revocation list claims to be issued by a CA in ca.crt, but is not "
     "signed by that CA";
 
-// The operator is warned 30 days before a certificate expires, on each day of
-// the last week, at the expiry, and on each later day. Returns -1 if no warning
-// is due yet.
-int64_t TellingDay(int64_t left) {
-  const int64_t days = left / kSecondsPerDay;
-  if (left <= 0) return days - 2;
-  return days >= 30 ? -1 : std::min<int64_t>(days, 7);
+// The operator is warned when the time has come, on each day of the last week,
+// at the expiry, and on each later day. Returns -1 if no warning is due yet.
+int64_t TellingDay(const Expiry& expiry, int64_t now) {
+  const int64_t days = (expiry.ends - now) / kSecondsPerDay;
+  if (expiry.ends == 0 || now < expiry.log_from) return -1;
+  return expiry.ends <= now ? days - 2 : std::min<int64_t>(days, 7);
 }
 
 // A node must not replace files that work by files that lock it out. The
 // exception is a list that revokes the certificate in use: the CA has signed
 // it, and it may revoke other certificates too.
-absl::Status CheckReplacement(const Certificates& old,
-                              const Certificates& made) {
+absl::Status CheckReplacement(const Certificates& old, const Certificates& made,
+                              bool as_client) {
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
+    if (purpose == X509_PURPOSE_SSL_CLIENT && !as_client) continue;
     const int error = VerifyOwn(made, purpose);
     if (error == X509_V_ERR_CERT_REVOKED &&
         made.files.certificate == old.files.certificate) {
@@ -75,17 +76,24 @@ absl::Status TlsFiles::Check(const Certificates& made,
   if (!made.trusts && (needs_.trusted || (old != nullptr && old->trusts))) {
     return wrong("ca.crt", "is missing or empty");
   }
-  if (old != nullptr && made.files.revoked != old->files.revoked &&
-      made.revocations.HasUnverifiedList()) {
-    return wrong("crl.pem", kUnverifiedList);
+  if (old != nullptr && made.files.revoked != nullptr &&
+      made.files.revoked != old->files.revoked) {
+    if (made.files.revoked->has_broken_list) {
+      return wrong("crl.pem", "has a list that is corrupt or truncated");
+    }
+    if (made.revocations.HasUnverifiedList()) {
+      return wrong("crl.pem", kUnverifiedList);
+    }
   }
   if (!made.own) return absl::OkStatus();
   const int64_t now = std::time(nullptr);
-  if (old != nullptr && made.own_ends <= now && old->own_ends > now) {
-    return wrong("tls.crt", "expired on " + DateText(made.own_ends));
+  if (old != nullptr && made.own_expiry.ends <= now &&
+      old->own_expiry.ends > now) {
+    return wrong("tls.crt", "expired on " + DateText(made.own_expiry.ends));
   }
   if (needs_.own && needs_.verifies_own && old != nullptr) {
-    absl::Status works = CheckReplacement(*old, made);
+    absl::Status works = CheckReplacement(
+        *old, made, !needs_.needs_client_use || needs_.needs_client_use());
     if (!works.ok()) return works;
   }
   X509* own = SSL_CTX_get0_certificate(made.context.get());
@@ -104,16 +112,25 @@ absl::Status TlsFiles::Check(const Certificates& made,
 absl::Status TlsFiles::Read() {
   absl::StatusOr<CertificateFiles> files = ReadCertificateFiles(needs_.folder);
   const std::shared_ptr<const Certificates> old = in_use();
-  if (files.ok() && old != nullptr && *files == old->files) {
+  if (files.ok()) {
     const std::lock_guard<std::mutex> lock(mutex_);
-    current_ = true;
-    return absl::OkStatus();
+    last_read_ = files->revoked;
+    if (old != nullptr && *files == old->files) {
+      current_ = true;
+      return absl::OkStatus();
+    }
   }
   absl::StatusOr<std::shared_ptr<const Certificates>> made =
       files.ok() ? UseCertificates(*std::move(files)) : files.status();
   if (made.ok()) {
     const absl::Status fits = Check(**made, old.get());
     if (!fits.ok()) made = fits;
+  }
+  // Open connections are verified again, but other peers may return rarely.
+  if (made.ok() && old != nullptr &&
+      (*made)->files.trusted == old->files.trusted &&
+      (*made)->files.certificate == old->files.certificate) {
+    (*made)->trusted_expiry.NoteUseOf(old->trusted_expiry);
   }
   const std::lock_guard<std::mutex> lock(mutex_);
   current_ = made.ok();
@@ -140,36 +157,27 @@ void TlsFiles::Watch() {
   const absl::Status read = Read();
   const std::shared_ptr<const Certificates> now = in_use();
   const std::string refused(read.message());
-  if (std::exchange(refused_, refused) != refused && !read.ok()) {
+  if (std::exchange(refused_, refused) != refused && !read.ok() &&
+      (!needs_.tells_only_lists ||
+       (now != nullptr &&
+        access((needs_.folder + "/crl.pem").c_str(), F_OK) == 0))) {
     tell_(true,
           refused + (now == nullptr ? "; refusing all TLS connections"
                                     : "; still using the previous TLS files"));
   }
-  if (before != nullptr && now != before) {
-    tell_(false, needs_.folder + ": loaded the new TLS files");
-    if (now->revocations.list_count() < before->revocations.list_count()) {
-      tell_(true, absl::StrCat(needs_.folder, "/crl.pem ",
-                               now->files.has_list_file
-                                   ? "has fewer revocation lists than before"
-                                   : "was removed",
-                               "; certificates revoked only by the removed "
-                               "lists are now accepted again"));
-    }
-    if (now->own &&
-        VerifyOwn(*now, X509_PURPOSE_SSL_SERVER) == X509_V_ERR_CERT_REVOKED) {
-      tell_(true,
-            absl::StrCat(needs_.folder,
-                         "/crl.pem revokes the tls.crt in the same directory; "
-                         "nodes and clients that use this revocation list will "
-                         "reject the certificate, so replace tls.crt"));
-    }
+  if (now != nullptr) {
+    if (std::exchange(checked_, now) != now) TellOfChange(before.get(), *now);
+    TellOfLists();
   }
-  const bool unchecked = std::exchange(checked_, now) != now;
-  if (unchecked && now->revocations.HasUnverifiedList()) {
-    tell_(true, absl::StrCat(needs_.folder, "/crl.pem: ", kUnverifiedList,
-                             "; ignoring that list"));
+  if (needs_.tells_only_lists) return;
+  if (now != nullptr) {
+    TellOfEnd("tls.crt", now->own_expiry);
+    TellOfEnd("ca.crt", now->trusted_expiry.Get());
+    // A revocation list is reissued every few days or weeks, so it gets a
+    // warning only when it is out of date.
+    TellOfEnd("crl.pem",
+              {.ends = now->revoked_ends, .log_from = now->revoked_ends});
   }
-  if (now != nullptr) TellOfEnds(*now);
   // No refusal: Kubernetes mounts secrets so unless it is told otherwise.
   const std::string key = needs_.folder + "/tls.key";
   struct stat file {};
@@ -180,29 +188,57 @@ void TlsFiles::Watch() {
   }
 }
 
-void TlsFiles::TellOfEnds(const Certificates& certificates) {
-  const int64_t now = std::time(nullptr);
-  // A revocation list is reissued every few days or weeks, so it gets a warning
-  // only when it is out of date.
-  const std::pair<const char*, int64_t> ends[] = {
-      {"tls.crt", certificates.own_ends},
-      {"ca.crt", certificates.trusted_ends},
-      {"crl.pem",
-       certificates.revoked_ends > now ? 0 : certificates.revoked_ends}};
-  int64_t first = INT64_MAX;
-  std::string_view file;
-  for (const auto& [name, end] : ends) {
-    if (end == 0 || end >= first) continue;
-    first = end;
-    file = name;
+// `before` is null or `now` itself for the first files.
+void TlsFiles::TellOfChange(const Certificates* before,
+                            const Certificates& now) {
+  const std::string list = needs_.folder + "/crl.pem";
+  const bool replaces = before != nullptr && before != &now;
+  told_.clear();
+  if (replaces) tell_(false, needs_.folder + ": loaded the new TLS files");
+  const size_t bytes = now.files.revoked ? now.files.revoked->bytes : 0;
+  if (bytes > 0 && !(replaces && before->files.revoked == now.files.revoked)) {
+    const bool outgrown = bytes > first_list_bytes_.value_or(bytes) + (1 << 20);
+    tell_(false, absl::StrCat(list, ": ", now.revocations.Summary(),
+                              outgrown ? "; the memory limit accounts for its "
+                                         "new size only after a restart"
+                                       : ""));
   }
-  const int64_t day = file.empty() ? -1 : TellingDay(first - now);
-  if (std::exchange(told_day_, day) == day || day == -1) return;
-  const bool over = first <= now;
+  first_list_bytes_ = first_list_bytes_.value_or(bytes);
+  if (!replaces) return;
+  if (const std::string loss = now.revocations.LossSince(before->revocations);
+      !loss.empty()) {
+    tell_(true, list + (bytes == 0 ? " was removed, so it " : " ") + loss);
+  }
+  if (now.own &&
+      VerifyOwn(now, X509_PURPOSE_SSL_SERVER) == X509_V_ERR_CERT_REVOKED) {
+    tell_(true, list +
+                    " revokes the tls.crt in the same directory; nodes and "
+                    "clients that use this revocation list will reject the "
+                    "certificate, so replace tls.crt");
+  }
+}
+
+// A program often has only the root CA, and learns the others from the nodes.
+void TlsFiles::TellOfLists() {
+  if (checked_ == nullptr) return;
+  for (const std::string& text :
+       checked_->revocations.Warnings(/*waits_for_peer=*/!needs_.own)) {
+    if (told_.insert(text).second) {
+      tell_(true, absl::StrCat(needs_.folder, "/crl.pem: ", text));
+    }
+  }
+}
+
+void TlsFiles::TellOfEnd(const std::string& file, const Expiry& expiry) {
+  const int64_t now = std::time(nullptr);
+  const int64_t day = TellingDay(expiry, now);
+  int64_t& told = told_days_.try_emplace(file, -1).first->second;
+  if (std::exchange(told, day) == day || day == -1) return;
+  const bool over = expiry.ends <= now;
   tell_(true,
         absl::StrCat(
-            needs_.folder, "/", std::string(file),
-            over ? " expired on " : " expires on ", DateText(first),
+            needs_.folder, "/", file, over ? " expired on " : " expires on ",
+            DateText(expiry.ends),
             file == "crl.pem"
                 ? "; the revocation list stays in use, but should be renewed"
             : over ? "; existing connections stay open, but new connections "

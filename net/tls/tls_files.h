@@ -5,8 +5,11 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
+#include <set>
 #include <string>
 
 #include "absl/status/status.h"
@@ -24,6 +27,9 @@ struct TlsNeeds {
   std::string host = {};
   // Whether this process needs its own tls.crt to be valid under its ca.crt.
   bool verifies_own = true;
+  // Whether it must then allow client authentication. Null means yes.
+  std::function<bool()> needs_client_use = nullptr;
+  bool tells_only_lists = false;  // only what concerns crl.pem
 };
 
 class TlsFiles {
@@ -42,6 +48,9 @@ class TlsFiles {
   // Like Read, and reports new files, invalid files and expiring certificates
   // through `tell`. Call it from one thread.
   void Watch();
+  // Reports the parts of crl.pem that have turned out to have no effect. Call
+  // it from the thread that calls Watch.
+  void TellOfLists();
 
   // Thread-safe. Returns nullptr if no valid files have been loaded yet.
   std::shared_ptr<const Certificates> in_use() const;
@@ -49,16 +58,21 @@ class TlsFiles {
 
  private:
   absl::Status Check(const Certificates& made, const Certificates* old) const;
-  void TellOfEnds(const Certificates& certificates);
+  void TellOfChange(const Certificates* before, const Certificates& now);
+  void TellOfEnd(const std::string& file, const Expiry& expiry);
 
   const TlsNeeds needs_;
   const std::function<void(bool, const std::string&)> tell_;
   mutable std::mutex mutex_;
   std::shared_ptr<const Certificates> in_use_;  // under mutex_
   bool current_ = true;                         // under mutex_
+  // Under mutex_. While it is kept, a rejected file is not parsed again.
+  std::shared_ptr<const RevocationFile> last_read_;
   std::string refused_;  // the last error reported for the files on disk
   std::shared_ptr<const Certificates> checked_;  // by Watch, for warnings
-  int64_t told_day_ = -1;
+  std::set<std::string> told_;                // about the lists of `checked_`
+  std::map<std::string, int64_t> told_days_;  // by file
+  std::optional<size_t> first_list_bytes_;
   bool key_is_open_ = false;  // readable by all users of the machine
 };
 

@@ -61,7 +61,9 @@ class TlsGate::Impl : public std::enable_shared_from_this<Impl> {
                 .own = options_.serves,
                 .trusted = options_.both_certified || !options_.serves,
                 .host = options_.own_host,
-                .verifies_own = options_.verifies_own},
+                .verifies_own = options_.verifies_own,
+                .needs_client_use = options_.needs_client_use,
+                .tells_only_lists = options_.tells_only_lists},
                [this](bool trouble, const std::string& text) {
                  if (options_.tell) options_.tell(trouble, text);
                }) {}
@@ -283,6 +285,7 @@ void TlsGate::Impl::Shake(Socket socket, Attempt attempt) {
                        .old_clients = options_.old_clients,
                        .between_programs = options_.between_programs,
                        .marks_direct = options_.marks_direct,
+                       .withholds_server_only = options_.withholds_server_only,
                        .name = NameFor(attempt),
                        .address = attempt.address,
                        .given_up = attempt.given_up,
@@ -333,6 +336,7 @@ TlsCipher::Refused TlsGate::Impl::RefusalOf(const Attempt& attempt) {
 void TlsGate::Impl::Ended(const Attempt& attempt, Handshake how, Socket socket,
                           const std::string& why, DialFailure failure) {
   ++ended_[static_cast<size_t>(how)];
+  if (how == Handshake::kOk) files_.TellOfLists();
   // A dialled address may come from the hello of another node.
   const std::string address = EscapeForLog(attempt.address);
   LogLimiter* log = attempt.accepts ? &accept_log_ : &dial_log_;
@@ -505,9 +509,11 @@ TlsFigures TlsGate::Impl::figures() const {
   figures.current = files_.current();
   const std::shared_ptr<const Certificates> certificates = this->certificates();
   if (certificates == nullptr) return figures;
-  figures.own_ends = certificates->own_ends;
-  figures.renew_by = certificates->renew_by;
-  figures.trusted_ends = certificates->trusted_ends;
+  const Expiry trusted = certificates->trusted_expiry.Get();
+  figures.own_ends = certificates->own_expiry.ends;
+  figures.own_renew_by = certificates->own_expiry.renew_by;
+  figures.trusted_ends = trusted.ends;
+  figures.trusted_renew_by = trusted.renew_by;
   figures.revoked_ends = certificates->revoked_ends;
   return figures;
 }

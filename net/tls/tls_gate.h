@@ -35,7 +35,10 @@ struct TlsOptions {
   bool serves = false;  // needs a tls.crt
   // The host that others dial, which tls.crt must contain.
   std::string own_host = {};
-  bool verifies_own = true;  // see TlsNeeds
+  bool verifies_own = true;                          // see TlsNeeds
+  std::function<bool()> needs_client_use = nullptr;  // likewise
+  // Dials without a certificate if tls.crt is for server authentication only.
+  bool withholds_server_only = false;
   // A dialed peer's certificate must contain the dialed host or `name`. If
   // `name` is set, a connecting peer's certificate must contain it.
   std::string name = {};
@@ -49,6 +52,7 @@ struct TlsOptions {
   // problem. May be null.
   std::function<void(bool trouble, const std::string&)> tell = {};
   bool tells_connections = true;  // false: `tell` hears only about the files
+  bool tells_only_lists = false;  // see TlsNeeds
 };
 
 // The outcome of a handshake. The metrics report these by name.
@@ -65,12 +69,15 @@ inline constexpr size_t kHandshakes = 7;
 
 struct TlsFigures {
   std::array<uint64_t, kHandshakes> handshakes = {};
-  // The earliest expiry in each file, as Unix time; 0 if there is none.
+  // The earliest expiry that is in use in each file, as Unix time; 0 if there
+  // is none.
   int64_t own_ends = 0;
   int64_t trusted_ends = 0;
   int64_t revoked_ends = 0;
-  bool current = true;           // the files on the disk are those in use
-  int64_t renew_by = INT64_MAX;  // see Certificates
+  bool current = true;  // the files on the disk are those in use
+  // When the renewal becomes overdue, unless the file's expiry is 0.
+  int64_t own_renew_by = 0;
+  int64_t trusted_renew_by = 0;
 };
 
 class TlsGate : public Gate {

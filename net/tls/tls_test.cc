@@ -474,7 +474,7 @@ TEST_F(TlsTest, AShortLivedCertificateIsDueOnlyNearItsEnd) {
     const auto issued = authority_.Issue({"127.0.0.1"}, 0, lifetime);
     const TlsFigures figures =
         Gate(With(name, issued, authority_.certificate()))->figures();
-    return figures.own_ends - figures.renew_by;
+    return figures.own_ends - figures.own_renew_by;
   };
   EXPECT_EQ(notice("day", 86'400), 86'400 / 5);
   EXPECT_EQ(notice("season", int64_t{90} * 86'400), 14 * 86'400);
@@ -525,8 +525,10 @@ TEST(CertificatesTest, SayWhatIsWrong) {
   const auto why = [&](const IssuedForTests& own, const std::string& trusted,
                        const std::string& revoked = "") {
     WriteDirectoryForTests(folder, own, trusted, revoked);
+    const auto files = ReadCertificateFiles(folder);
     return std::string(
-        UseCertificates(*ReadCertificateFiles(folder)).status().message());
+        (files.ok() ? UseCertificates(*files).status() : files.status())
+            .message());
   };
   EXPECT_EQ(why(issued, authority.certificate()), "");
   const auto has = [](const std::string& text, const std::string& part) {
@@ -554,22 +556,20 @@ TEST(CertificatesTest, SayWhatIsWrong) {
 TEST(CertificatesTest, AFileThatEndsInsideAnObjectIsRejected) {
   AuthorityForTests first("first");
   AuthorityForTests second("second");
-  const auto check_cuts = [](std::string CertificateFiles::*file,
-                             const std::string& one, const std::string& two) {
+  const auto check_cuts = [](const auto& accepts, const std::string& one,
+                             const std::string& two) {
     const std::string both = one + two;
     for (size_t size = 1; size <= both.size(); ++size) {
-      CertificateFiles files;
-      files.*file = both.substr(0, size);
-      files.has_list_file = !files.revoked.empty();
       // The last line feed is optional.
       const bool complete = size + 1 == one.size() || size == one.size() ||
                             size + 1 >= both.size();
-      ASSERT_EQ(UseCertificates(files).ok(), complete) << files.*file;
+      ASSERT_EQ(accepts(both.substr(0, size)), complete) << size;
     }
   };
-  check_cuts(&CertificateFiles::revoked, first.Revoke({7}), second.Revoke({8}));
-  check_cuts(&CertificateFiles::trusted, first.certificate(),
-             second.certificate());
+  check_cuts([](auto text) { return RevocationFile::Parse(text) != nullptr; },
+             first.Revoke({7}), second.Revoke({8}));
+  check_cuts([](auto text) { return UseCertificates({.trusted = text}).ok(); },
+             first.certificate(), second.certificate());
 }
 
 TEST(LogTextTest, EveryByteBecomesPrintable) {

@@ -19,6 +19,8 @@ struct MemberReport {
   std::optional<StatusReply> status = std::nullopt;
   bool denied = false;  // The member refused to give its status.
   RelayOutcome relay = RelayOutcome::kNone;
+  // The viewer's TLS handshake failed, because the member's chain has expired.
+  bool certificate_expired = false;
 };
 
 }  // namespace raregistry::registry

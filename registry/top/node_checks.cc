@@ -161,7 +161,11 @@ class NodeChecks {
   void CheckContact(const NodeView& node) {
     const auto& status = node.member->status;
     if (IsOutOfReach(view_, node)) return;
-    if (!HasResponded(node)) {
+    if (!status && node.member->certificate_expired) {
+      Add(node, kCertificateExpiry, node.name,
+          " cannot be reached over TLS, because its certificate or authority "
+          "has expired");
+    } else if (!HasResponded(node)) {
       if (MayBeRestarting(node)) {
         return Add(node, kMemberAway, node.name,
                    " has just stopped responding, and may be restarting");

@@ -11,7 +11,7 @@ namespace raregistry::registry {
 bool IsOutOfReach(const ClusterView& view, const NodeView& node) {
   const MemberReport& absent = *node.member;
   if (absent.relay != RelayOutcome::kDeclined || absent.status ||
-      absent.denied) {
+      absent.denied || absent.certificate_expired) {
     return false;
   }
   bool connected = false;
@@ -36,6 +36,12 @@ void CheckReach(const ClusterView& view, Findings* found) {
     }
     if (IsOutOfReach(view, node)) unseen.push_back(node.name);
     if (node.member->relay != RelayOutcome::kBlocked) continue;
+    if (node.member->certificate_expired) {
+      found->Add(Condition::kCertificateExpiry, node.name,
+                 " responds only through another member, because its "
+                 "certificate or authority has expired");
+      continue;
+    }
     found->Add(Condition::kUnreachable, node.name, " does not respond",
                view.Named(" at ", node.member->member.client_address),
                ", although it responds through another member");

@@ -56,6 +56,7 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
     const TopCell commit = Measured(report.commit().mean_micros());
     TopCell role;
     std::string state = member->denied ? "denied" : "unreachable";
+    if (member->certificate_expired) state = "expired";
     if (IsOutOfReach(view, node)) state = "no data";
     if (member->status) {
       role = std::string(RoleName(member->status->role));

@@ -8,6 +8,7 @@
 
 #include "net/client.h"
 #include "net/runtime/event_loop.h"
+#include "net/tls/tls_gate.h"
 
 namespace raregistry::tools::registryctl {
 
@@ -33,6 +34,12 @@ std::vector<Answer> AskMembers(const std::vector<std::string>& endpoints,
   }
   loop.RunUntil([&] { return open == 0; });
   return answers;
+}
+
+bool HasExpiredCertificate(const std::string& endpoint) {
+  const auto gate = net::TlsOfEnvironment();
+  return gate != nullptr && gate->RecentFailureAt(endpoint).starts_with(
+                                endpoint + ": certificate has expired");
 }
 
 FoundMembers FindMembers(

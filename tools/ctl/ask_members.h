@@ -36,6 +36,10 @@ inline bool IsOfAnotherCluster(const registry::CallResult& result) {
          failure->detail.find("RAREGISTRY_CLUSTER_ID") != std::string::npos;
 }
 
+// Whether a recent TLS handshake has failed because the node's chain has
+// expired.
+bool HasExpiredCertificate(const std::string& endpoint);
+
 struct FoundMembers {
   // The client address of each member that is listed but sent no status.
   std::map<std::string, std::string> silent;

@@ -22,6 +22,7 @@
 #include "registry/protocol/live_recording.h"
 #include "registry/protocol/protocol.h"
 #include "registry/text/plain_detail.h"
+#include "tools/ctl/ask_members.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -309,6 +310,9 @@ std::vector<Download> DownloadRecordings(const std::string& node,
 }
 
 std::string NoResponseFrom(const std::string& endpoint) {
+  if (HasExpiredCertificate(endpoint)) {
+    return "the certificate or authority of " + endpoint + " has expired";
+  }
   return "no response from " + endpoint +
          "; the node is stopped, frozen or unreachable";
 }

@@ -84,6 +84,8 @@ class TopSurvey::Round {
       registry::MemberReport& report =
           reports.emplace_back(std::move(reports_[member.node]));
       report.member = member;
+      report.certificate_expired = !direct_.contains(member.node) &&
+                                   HasExpiredCertificate(member.client_address);
       report.denied =
           !report.status && (report.denied || denies(member) || all_deny);
       if (report.relay == RelayOutcome::kNone || !IsInside()) continue;

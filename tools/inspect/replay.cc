@@ -20,6 +20,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "registry/ports/trace.h"
 #include "registry/replica/replay_checks.h"
 #include "tools/common/args.h"
 #include "tools/common/caller_path.h"
@@ -60,6 +61,21 @@ std::optional<std::string> ReadFile(const std::string& path) {
   std::string bytes{std::istreambuf_iterator<char>(file), {}};
   if (file.bad()) return std::nullopt;
   return bytes;
+}
+
+// Of a file that does not begin with a header, this returns only the beginning,
+// which suffices to say so.
+std::optional<std::string> ReadTrace(const std::string& path) {
+  std::error_code error;
+  if (!fs::is_regular_file(CallerPath(path), error)) return std::nullopt;
+  std::string head(1 << 20, '\0');
+  std::ifstream file(CallerPath(path), std::ios::binary);
+  head.resize(file.read(head.data(), std::ssize(head)).gcount());
+  registry::wire::TraceRecord first;
+  const bool is_trace =
+      registry::TraceReader(head).Next(&first).value_or(false) &&
+      first.has_header();
+  return is_trace || file.bad() ? ReadFile(path) : head;
 }
 
 // The traces in a folder, by name; a file is itself.
@@ -120,7 +136,7 @@ int TellMismatch(const registry::ReplayReport& report) {
 int Replay(const std::string& path,
            std::vector<registry::CheckedRecording>* all,
            std::set<size_t>* hashes) {
-  const std::optional<std::string> trace = ReadFile(path);
+  const std::optional<std::string> trace = ReadTrace(path);
   if (!trace.has_value()) return Unusable(path, "cannot be read");
   if (const std::string notice = OldReleaseNotice(*trace); !notice.empty()) {
     return Unusable(path, notice +
@@ -354,7 +370,7 @@ int ShowTraces(std::vector<std::string> paths, ShowOptions options,
   int code = 0;
   std::vector<MemberTrace> lives;
   for (const std::string& path : paths) {
-    std::optional<std::string> bytes = ReadFile(path);
+    std::optional<std::string> bytes = ReadTrace(path);
     if (bytes.has_value()) {
       lives.push_back({.path = path, .bytes = *std::move(bytes)});
     } else {

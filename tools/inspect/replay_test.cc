@@ -285,6 +285,9 @@ TEST_F(ReplayTest, CorruptTruncatedAndForeignFiles) {
   std::ofstream(folder + "/foreign") << "hello";
   EXPECT_THAT(Shell(Replay("--story " + folder + "/foreign"), 2),
               HasSubstr("this is not a node trace"));
+  std::filesystem::resize_file(folder + "/foreign", uint64_t{1} << 40);
+  EXPECT_THAT(Shell(Replay(folder + "/foreign"), 2), HasSubstr("too long"));
+  std::filesystem::remove(folder + "/foreign");
   EXPECT_THAT(Shell(Replay("--story " + folder), 2), HasSubstr("no *.trace"));
   EXPECT_THAT(Shell(Replay("--storry x"), 2), HasSubstr("--story"));
 }

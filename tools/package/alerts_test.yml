@@ -19,6 +19,9 @@ tests:
       - {series: 'raregistry_certificates_current{job="raregistry", instance="n1"}', values: "1x200"}
       - {series: 'raregistry_config_current{job="raregistry", instance="n1"}', values: "1x200"}
       - {series: 'raregistry_certificate_expiry_timestamp_seconds{job="raregistry", instance="n1", file="tls.crt"}', values: "2592000x200"}
+      # A certificate for 24 hours.
+      - {series: 'raregistry_certificate_expiry_timestamp_seconds{job="raregistry", instance="n2", file="tls.crt"}', values: "86400x200"}
+      - {series: 'raregistry_certificate_renewal_timestamp_seconds{job="raregistry", instance="n2", file="tls.crt"}', values: "69120x200"}
     alert_rule_test:
       - {eval_time: 30m, alertname: RaregistryNoLeader}
       - {eval_time: 30m, alertname: RaregistryMemberDown}

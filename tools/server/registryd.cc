@@ -33,13 +33,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_join.h"
 #include "net/config/config_file.h"
 #include "net/config/development.h"
 #include "net/config/registryd_config.h"
 #include "net/config/settings.h"
 #include "net/config/sources.h"
 #include "net/config/variables.h"
+#include "net/server/list_preload.h"
 #include "net/server/posix_vfs.h"
 #include "net/server/server.h"
 #include "net/server/shared_memory.h"
@@ -65,6 +65,7 @@
 #include "tools/server/process/signal_relay.h"
 #include "tools/server/process/stop_signals.h"
 #include "tools/server/process/trim_policy.h"
+#include "tools/server/reload.h"
 
 namespace raregistry::tools {
 namespace {
@@ -246,8 +247,11 @@ int RunCheck(const net::RegistrydConfig& config, bool print_config) {
   const net::TlsSettings tls = net::TlsSettingsOf(config);
   const absl::Status usable = net::ServerGates::Check(tls);
   if (!usable.ok()) return Fail(kWrongUsage, std::string(usable.message()));
-  for (const std::string& warning : net::ServerGates::Warnings(tls)) {
-    std::fprintf(stderr, "warning: %s\n", warning.c_str());
+  const std::vector<std::string> of_lists = net::ServerGates::ListWarnings(tls);
+  for (const auto& warnings : {net::ServerGates::Warnings(tls), of_lists}) {
+    for (const std::string& warning : warnings) {
+      std::fprintf(stderr, "warning: %s\n", warning.c_str());
+    }
   }
   WarnOfToken(config);
   // A missing, unreadable or locked directory passes, because reloads use this.
@@ -299,41 +303,6 @@ void OnWrongProgram(const char* text) {
       "an internal consistency check failed; registryd is stopping to protect "
       "its data. This is a bug; please report it with the next log line");
   EndLog(text);
-}
-
-// SIGHUP, as logrotate and `systemctl reload` send it: the node goes on. The
-// flags and the file are read again, and what needs no restart holds at once.
-void Reload(const std::vector<std::string>& args,
-            net::RegistrydConfig* before) {
-  const absl::StatusOr<CommandLine> line = ParseCommandLine(args);
-  absl::Status valid = line.ok() ? net::Validate(line->config) : line.status();
-  if (valid.ok())
-    valid = running_server->SetTls(net::TlsSettingsOf(line->config));
-  running_server->SetConfigCurrent(valid.ok());
-  if (!valid.ok()) {
-    spdlog::warn(
-        "SIGHUP: reload failed; keeping the previous configuration: {}",
-        std::string(valid.message()));
-    return TellServiceManager("STATUS=running; the last reload failed");
-  }
-  const net::RegistrydConfig& now = line->config;
-  const std::vector<std::string> all = net::ChangedKeys(*before, now);
-  net::CopyReloadable(now, before);
-  running_server->SetHttpNames(now.http_names);
-  running_server->SetAdminSecret(now.admin_secret_sha256);
-  SetLogFormat(now.log_format);
-  // Whoever sent the signal wants to see that it was heard.
-  SetLogLevel("info");
-  const std::vector<std::string> rest = net::ChangedKeys(*before, now);
-  const std::string pending = rest.empty() ? ""
-                                           : "; restart required to apply: " +
-                                                 absl::StrJoin(rest, ", ");
-  TellServiceManager("STATUS=running" + pending);
-  spdlog::info(
-      "SIGHUP: configuration reloaded; log_level = {}{}{}", now.log_level,
-      all.empty() ? "" : "; changed: " + absl::StrJoin(all, ", "), pending);
-  SetLogLevel(now.log_level);
-  net::WarnOfSettings(now, NodeLog());
 }
 
 int StartFailed(const net::RegistrydConfig& config,
@@ -402,11 +371,12 @@ void TrimIfIdle(const registry::Node& node, TrimPolicy* policy) {
 // A start reads the whole log into memory. Once the log is applied, that memory
 // lies free between the names. So does a history that was discarded for a
 // snapshot.
-std::function<void()> EverySecond() {
-  return [sign = WatchdogSign(), read = raft::Index(), applied = false,
+std::function<void()> EverySecond(net::ListPreload* preload) {
+  return [preload, sign = WatchdogSign(), read = raft::Index(), applied = false,
           history = uint64_t{0}, trim = TrimPolicy()]() mutable {
     if (sign) sign();
     if (running_server == nullptr) return;
+    preload->Poll();
     TrimIfIdle(running_server->replica().node(), &trim);
     const uint64_t kept = running_server->replica().node().history().bytes();
     if (std::exchange(history, kept) / 2 > kept) GiveBackFreeHeap();
@@ -477,11 +447,13 @@ std::optional<int> ServeOnce(const CommandLine& line,
   }
   net::ServerOptions options = net::ServerOptionsOf(config);
   options.log = NodeLog();
+  net::ListPreload preload(
+      [&args, current] { Reload(args, current, running_server); });
   // A development cluster ends with the terminal that it was started in.
   if (!line.development) {
-    options.on_hangup = [&args, current] { Reload(args, current); };
+    options.on_hangup = [&] { preload.Request(NextTlsSettings(args)); };
   }
-  options.on_alive = EverySecond();
+  options.on_alive = EverySecond(&preload);
   absl::StatusOr<std::unique_ptr<net::Server>> server =
       StartServer(std::move(options), line.development);
   if (!server.ok()) return StartFailed(config, server.status());

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import threading
 import weakref
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, AnyStr, Optional, TypeVar, Union, cast, overload
 
 from raregistry import _core
@@ -16,7 +16,6 @@ from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryC
 from raregistry._core import SubscriptionCore
 from raregistry._identity import own_identity
 from raregistry._machine import CLOSED
-from raregistry._requests import Parameters
 from raregistry._runner import Runner
 
 T = TypeVar("T")
@@ -111,7 +110,7 @@ class Client:
         self,
         method: str,
         path: str,
-        parameters: Parameters,
+        parameters: Mapping[str, Union[str, int]],
         body: bytes = b"",
         wait: float = 0,
     ) -> dict[str, Any]:

@@ -10,7 +10,7 @@ import math
 import os
 import threading
 import weakref
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
 from raregistry import _arguments, _log, _operations, _records, _subscriptions
@@ -93,6 +93,7 @@ class ClientCore:
     ) -> None:
         for warning in _variables.new_warnings(os.environ):
             _log.warn(warning)
+        _log.warn_once_of_gevent()
         self.actor_options: Parameters = {}  # older nodes refuse unknown parameters
         if max_host_crashes is not None:
             if type(max_host_crashes) is not int:
@@ -119,7 +120,11 @@ class ClientCore:
 
 
 def ask(
-    method: str, path: str, parameters: Parameters, body: bytes, wait: float
+    method: str,
+    path: str,
+    parameters: Mapping[str, Union[str, int]],
+    body: bytes,
+    wait: float,
 ) -> Operation[Json]:
     method = _arguments.text(method)
     if not (method.isascii() and method.isalpha()):

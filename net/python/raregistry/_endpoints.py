@@ -15,6 +15,7 @@ from raregistry._answers import Denied, Unavailable, hide_secrets
 
 _PADDING = " \t\r\n\"'"  # `docker run --env-file` keeps quotation marks
 _PORT = 7280
+_SECRET_BYTES_MAX = 4096
 _RETRY_SECONDS = 60.0  # for TLS files that were refused
 _Versions = list[Optional[tuple[int, int, int]]]  # of the files in a TLS directory
 
@@ -107,13 +108,7 @@ class Credentials:
         return self._trust
 
     def _adopt(self, trust: _tls.Trust, versions: _Versions) -> _tls.Trust:
-        if trust.has_unverified_list():
-            _log.warn(f"{self._folder}: {_tls.UNVERIFIED_LIST}; ignoring that list")
-        if self._adopted is not None and len(trust.lists) < len(self._adopted.lists):
-            _log.warn(
-                f"{self._folder}: crl.pem has fewer revocation lists than before, so "
-                "certificates that only the removed lists revoked are accepted again"
-            )
+        trust.report_unused_parts(self._adopted)
         self._adopted, self._versions, self._reported = trust, versions, []
         return trust
 
@@ -166,14 +161,17 @@ def _secret_of_environment() -> str:
         return environment("RAREGISTRY_SECRET")
     # `... > FILE` empties the file first, so a later attempt may find a secret.
     try:
-        data = pathlib.Path(file).read_bytes()
-        utf16 = data.startswith((b"\xff\xfe", b"\xfe\xff")) or b"\0" in data[:2]
+        with open(file, "rb") as lines_of_file:
+            data = lines_of_file.readline(_SECRET_BYTES_MAX + 1)
+        utf16 = data.startswith((b"\xff\xfe", b"\xfe\xff")) or data[:2].count(0) == 1
         lines = [] if utf16 else data.decode("utf-8-sig").splitlines()
     except (OSError, UnicodeDecodeError) as error:
         # A traceback would print the cause, with the name that may be a secret.
         raise Unavailable(f"cannot read RAREGISTRY_SECRET_FILE: {error}") from None
     if utf16:
         raise Denied(f"RAREGISTRY_SECRET_FILE: {file} is UTF-16; save it as UTF-8")
+    if len(data) > _SECRET_BYTES_MAX:
+        raise Denied(f"RAREGISTRY_SECRET_FILE: {file} does not contain a valid secret")
     if not lines or not lines[0].strip(_PADDING):
         raise Unavailable(f"RAREGISTRY_SECRET_FILE: {file} contains no secret")
     return lines[0].strip(_PADDING)

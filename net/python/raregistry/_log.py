@@ -6,8 +6,10 @@ A log handler that blocks must not delay the renewal of leases.
 from __future__ import annotations
 
 import collections
+import functools
 import logging
 import os
+import sys
 import threading
 
 from raregistry import _exit
@@ -40,6 +42,20 @@ class _Warnings:
         finally:
             self._draining.release()
             self._start()  # A warning may have arrived just before the release.
+
+
+@functools.cache
+def _warn_of_gevent() -> None:
+    logging.getLogger("raregistry").warning(
+        "gevent has patched threading, so the keep-alives run in a greenlet: a call"
+        " that does not yield for a whole lease costs this program its names and locks"
+    )
+
+
+def warn_once_of_gevent() -> None:
+    monkey = sys.modules.get("gevent.monkey")
+    if monkey is not None and monkey.is_module_patched("threading"):
+        _warn_of_gevent()
 
 
 _WARNINGS = _Warnings()

@@ -67,6 +67,7 @@ class _Connection:
         self.events = 0  # for which it is registered
         self.connecting: Optional[Address] = None
         self.local = False
+        self.responded = False
         self.trust: Optional[_tls.Trust] = None  # that has last accepted the peer
         self.chain: tuple[bytes, ...] = ()
         self.unwritten = 0  # bytes of the request
@@ -209,6 +210,10 @@ class Network:
         except Error as error:
             exchange.on_failure(error)
         except (OSError, ValueError, ProtocolError) as error:
+            # In TLS 1.3, the node judges our certificate after our handshake has ended,
+            # but before it reads the request.
+            if _rejects_certificate(error) and not connection.responded:
+                exchange.on_rejected()
             exchange.on_failure(Unavailable(str(error)))
         self._drop(connection, reset=exchange.request.stream)
 
@@ -277,6 +282,7 @@ class Network:
             if not (isinstance(link, ssl.SSLSocket) and link.pending()):
                 yield _READ
             response = reader.feed((yield from _retry(lambda: link.recv(65536), _READ)))
+            connection.responded = True
             exchange.on_acknowledged(len(data))
             exchange.on_receiving(reader.received, reader.missing)
             if response is not None:
@@ -332,6 +338,14 @@ class Network:
             raise OSError(code, os.strerror(code))
         connection.connecting = None
         return link
+
+
+def _rejects_certificate(error: Exception) -> bool:
+    if not isinstance(error, ssl.SSLError):
+        return False
+    reason = str(getattr(error, "reason", ""))
+    causes = ("CERTIFICATE", "UNKNOWN_CA", "DECRYPT_ERROR")  # alerts of a handshake
+    return "_ALERT_" in reason and any(cause in reason for cause in causes)
 
 
 def _unacknowledged(link: socket.socket) -> int:

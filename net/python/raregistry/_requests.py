@@ -100,6 +100,10 @@ class Exchange:
         """From now on the request may reach the node."""
         self.sent = True
 
+    def on_rejected(self) -> None:
+        """The node has refused the connection without reading the request."""
+        self.sent = False
+
     def on_acknowledged(self, left: int) -> None:
         """The peer has received the request, except for `left` bytes."""
         if left < self.unacknowledged:

@@ -12,7 +12,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import inspect
-from collections.abc import AsyncIterator, Coroutine, Generator, Sequence
+import sys
+from collections.abc import AsyncIterator, Coroutine, Generator, Mapping, Sequence
 from typing import Any, AnyStr, Callable, Optional, TypeVar, Union, cast, overload
 
 from raregistry import _core
@@ -23,7 +24,6 @@ from raregistry._core import ClientCore, HeldCore, Operation, Pending, RegistryC
 from raregistry._core import SubscriptionCore, WatchCore
 from raregistry._identity import own_identity
 from raregistry._machine import CLOSED
-from raregistry._requests import Parameters
 from raregistry._runner import Runner
 
 T = TypeVar("T")
@@ -103,7 +103,7 @@ class Client:
         self,
         method: str,
         path: str,
-        parameters: Parameters,
+        parameters: Mapping[str, Union[str, int]],
         body: bytes = b"",
         wait: float = 0,
     ) -> dict[str, Any]:
@@ -217,6 +217,9 @@ class Holding(_Awaitable[Held]):
         self._entered: list[tuple[object, Held]] = []  # each with its task
 
     def __bool__(self) -> bool:
+        # Since Python 3.12, asyncio tests a task's coroutine before it prints the task.
+        if sys._getframe(1).f_globals.get("__name__", "").startswith("asyncio."):
+            return True
         raise _core.not_acquired("`async with` or `await`")
 
     async def _taken(self) -> Held:

@@ -13,6 +13,7 @@ import select
 import socket
 import subprocess
 import sys
+import tempfile
 import threading
 import unittest
 import urllib.parse
@@ -266,6 +267,28 @@ class ApiTest(NodeTest):
             hints = [text.partition("did you mean RAREGISTRY_")[2] for text in texts]
             self.assertEqual(hints, [f"{wrong[name]}?"] if name in wrong else [], name)
             self.assertNotIn("private", "".join(texts))
+
+    def test_gevent_causes_one_warning(self):
+        monkey = mock.Mock(is_module_patched=lambda name: name == "threading")
+        with mock.patch.dict(sys.modules, {"gevent.monkey": monkey}):
+            with self.assertLogs("raregistry") as logs:
+                raregistry.Client(), raregistry.aio.Client()
+        self.assertEqual(["gevent" in line for line in logs.output], [True])
+
+    def test_only_asyncio_may_test_a_name_that_is_not_acquired(self):
+        holding = raregistry.aio.Client().unique("r").hold("k")
+        self.assertRaises(TypeError, bool, holding)
+        self.assertTrue(eval("bool(it)", {"__name__": "asyncio.tasks", "it": holding}))
+
+    def test_an_endless_secret_or_ca_file_is_refused(self):
+        endpoint = parse_endpoints("localhost", False)[0]
+        with mock.patch.dict(os.environ, RAREGISTRY_SECRET_FILE="/dev/zero"):
+            with self.assertRaises(raregistry.Denied):
+                Credentials("", None).secret(endpoint, True)
+        with tempfile.TemporaryDirectory() as directory:
+            with open(f"{directory}/ca.crt", "wb") as file:
+                file.truncate(1 << 40)
+            self.assertRaisesRegex(OSError, "too large", Credentials, directory, None)
 
     def test_warnings_share_a_thread_and_wait_for_no_handler(self):
         records, texts = queue.Queue(), [str(number) for number in range(100)]

@@ -125,7 +125,7 @@ class AdmissionTest(unittest.TestCase):
         for name, text in (("crl.pem", ""), ("ca.crt", ""), ("crl.pem", corrupt[1])):
             complete = (self.tls / name).read_text()
             self.replace(name, text)
-            self.assertIn("previous TLS files", self.reload(f"{self.tls}/{name}: "))
+            self.assertIn(f"{self.tls}/{name}: ", self.reload("previous TLS files"))
             self.assertFalse(self.admits(self.program))
             self.replace(name, complete)
         (self.tls / "crl.pem").unlink()
@@ -385,7 +385,8 @@ class AdmissionTest(unittest.TestCase):
         for usage, missing in (("serverAuth", "client"), ("clientAuth", "server")):
             tls = self.ca.issue(usage, "IP:127.0.0.1", f"extendedKeyUsage={usage}")
             for key in ("peer_tls", "client_tls"):
-                run = self.check(**{key: tls})
+                keys = {"client_tls": self.tls, "client_certificates": "required"}
+                run = self.check(**(keys | {key: tls}))
                 expected = f"TLS {missing}: the certificate's extendedKeyUsage"
                 self.assertIn(expected, run.stderr)
                 self.assertEqual((run.returncode, "right" in run.stdout), (0, False))
@@ -397,18 +398,19 @@ class AdmissionTest(unittest.TestCase):
 
     def test_the_log_names_a_wrong_key_usage(self):
         tls = self.ca.issue("server", "IP:127.0.0.1", "extendedKeyUsage=serverAuth")
-        node = self.start(client_tls=tls)
+        node = self.start(client_tls=tls, client_certificates="required")
         node.await_log("is not valid for a TLS client")
         self.reload("is not valid for a TLS client")
         self.assertFalse(self.admits(tls))
-        self.assertIn("extendedKeyUsage", node.await_log("refused a connection"))
+        node.await_log("a connection from 127.0.0.1: the certificate's extended")
 
     def test_a_reload_keeps_a_directory_that_works(self):
         tls = self.ca.issue("server", "IP:127.0.0.1", "extendedKeyUsage=serverAuth")
         working = {"peer_tls": self.tls, "client_tls": self.tls}
-        self.start(**working)
+        required = working | {"client_certificates": "required"}
+        self.start(**required)
         for key in working:
-            line = self.reload("SIGHUP", **(working | {key: tls}))
+            line = self.reload("SIGHUP", **(required | {key: tls}))
             self.assertRegex(line, "reload failed.*extendedKeyUsage")
 
     def test_a_reload_does_not_adopt_rejected_files(self):

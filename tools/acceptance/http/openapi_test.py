@@ -1,9 +1,9 @@
 """Checks the OpenAPI document that a node serves against that node.
 
-Arguments: registryd, registryctl, examples/call_by_name, and the C++ sources
-that route requests. Every word in a string literal of those sources is tried as
-a part of a path and as a parameter, so the test has no list of its own that
-could become outdated.
+Arguments: registryd, registryctl, the examples call_by_name and users, and the
+C++ sources that route requests. Every word in a string literal of those sources
+is tried as a part of a path and as a parameter, so the test has no list of its
+own that could become outdated.
 """
 
 import contextlib
@@ -22,6 +22,7 @@ from ports import free_ports
 
 OPENAPI_SCHEMA = "/usr/share/openapi-specification/schemas/v3.0/schema.json"
 METHODS = ("GET", "PUT", "POST", "DELETE")
+SAME_ORIGIN = {"Sec-Fetch-Site": "same-origin"}
 # A node refuses the alphabetically first parameter that it does not know, and
 # then executes nothing. This one comes after every word.
 UNKNOWN = "~unknown"
@@ -30,7 +31,7 @@ SEGMENT = "not_found"
 
 
 def words_in_sources():
-    sources = [pathlib.Path(name) for name in sys.argv[4:] if name.endswith(".cc")]
+    sources = [pathlib.Path(name) for name in sys.argv[5:] if name.endswith(".cc")]
     text = "".join(one.read_text() for one in sources if "_test" not in one.name)
     return set(re.findall(r'"([a-z][a-z0-9_.-]*)"', text))
 
@@ -83,7 +84,10 @@ class OpenApiTest(HttpCase):
 
     def probe(self, method, target):
         """One of: "absent", "routed" (up to UNKNOWN), "local", "refused"."""
-        self.probes.request(method, target)
+        if method == "GET" and target.startswith("/v1/calls"):  # only a stream
+            for name, value in ("method", "get"), ("output", "stream"):
+                target = target.replace(f"?{name}=1&", "?") + f"&{name}={value}"
+        self.probes.request(method, target, headers=SAME_ORIGIN)
         response = self.probes.getresponse()
         body = response.read().decode()
         if response.status in (404, 405) or "to call a server, use POST" in body:
@@ -141,7 +145,7 @@ class OpenApiTest(HttpCase):
 
     def check(self, method, target, body=None, status=200, secret=""):
         """Checks one response against the document, and returns its JSON."""
-        headers = {"Authorization": f"Bearer {secret}"} if secret else {}
+        headers = {"Authorization": f"Bearer {secret}"} if secret else SAME_ORIGIN
         response, content = self.fetch(method, target, body, headers)
         self.assertEqual(response.status, status, (target, content))
         (route,) = [
@@ -242,6 +246,17 @@ class OpenApiTest(HttpCase):
                 self.check("POST", "/v1/calls/counters/visits", "one more")
             finally:
                 server.kill()
+        stream = "/v1/calls/users/k?method=get&output=stream"
+        self.check("GET", f"{stream}&max_host_crashes=x", status=400)
+        with subprocess.Popen([sys.argv[4]], env=environment, stdin=subprocess.PIPE):
+            self.check("GET", "/v1/names/users.hosts/host?wait=50s")
+            with contextlib.closing(self.new_connection()) as link:
+                link.request("GET", stream, headers=SAME_ORIGIN)
+                response = link.getresponse()
+                route = ("GET", f"/v1/calls/{SEGMENT}/{SEGMENT}")
+                described = self.operations[route]["responses"][str(response.status)]
+                self.assertIn(response.getheader("Content-Type"), described["content"])
+                self.succeeded.add(route)
 
     def check_administration(self):
         for path in ("status", "cluster", "top", "openapi.json", "members"):

@@ -157,10 +157,11 @@ groups:
           summary: "{{ $labels.instance }} is more than 10,000 Raft log entries behind"
           action: "Give the node a faster network or disk, or reduce writes"
       - alert: RaregistryCertificateEnds
-        expr: min by (job, instance) (raregistry_certificate_expiry_timestamp_seconds{file!="crl.pem"}) - time() < 14 * 86400
+        # Nodes before release 1.8 export only the expiry.
+        expr: min by (job, instance) (raregistry_certificate_renewal_timestamp_seconds or raregistry_certificate_expiry_timestamp_seconds{file!="crl.pem"} - 14 * 86400) < time()
         labels: {severity: warn}
         annotations:
-          summary: "A certificate of {{ $labels.instance }} expires within 14 days"
+          summary: "A certificate of {{ $labels.instance }} is due for renewal"
           action: "Put new certificates into the peer_tls and client_tls directories; no restart is needed"
       - alert: RaregistryFilesRefused
         expr: raregistry_certificates_current == 0 or raregistry_config_current == 0
