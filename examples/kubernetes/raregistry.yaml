@@ -142,12 +142,17 @@ spec:
             - {name: data, mountPath: /var/lib/raregistry}
             - {name: config, mountPath: /etc/raregistry, readOnly: true}
             - {name: shm, mountPath: /dev/shm}
+            - {name: tmp, mountPath: /tmp}
       volumes:
         - name: config
           configMap: {name: raregistry}
         # Holds the flight recorder, and outlives a killed container.
         - name: shm
           emptyDir: {medium: Memory, sizeLimit: 64Mi}
+        # For `registryctl import -`. Memory would count toward the node's limit, and exceeding
+        # a size limit would evict the pod.
+        - name: tmp
+          emptyDir: {}
   volumeClaimTemplates:
     - metadata:
         name: data

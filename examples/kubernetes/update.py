@@ -6,16 +6,27 @@ it and run it again. Example:
 
     kubectl -n raregistry set image statefulset/raregistry registryd=IMAGE
     examples/kubernetes/update.py
+
+Before each eviction, it runs `registryctl status` in the pod. If the cluster requires
+accounts, set RAREGISTRY_SECRET_FILE or RAREGISTRY_SECRET on this machine.
 """
 
 from __future__ import annotations
 
 import argparse
+import contextlib
 import json
+import os
 import subprocess
 import sys
 import time
 from typing import Any
+
+# The secret travels on standard input, because arguments appear in audit logs.
+WITH_SECRET = (
+    "unset RAREGISTRY_SECRET_FILE; read -r RAREGISTRY_SECRET; "
+    'export RAREGISTRY_SECRET; exec "$@"'
+)
 
 
 class KubectlError(Exception):
@@ -23,6 +34,8 @@ class KubectlError(Exception):
 
 
 def kubectl(namespace: str, *words: str, body: str = "") -> Any:
+    """Returns the JSON output. A command in a pod may report a problem with both JSON
+    and an exit code, so its exit code is ignored."""
     command = ["kubectl", "-n", namespace, *words]
     try:
         done = subprocess.run(
@@ -30,9 +43,37 @@ def kubectl(namespace: str, *words: str, body: str = "") -> Any:
         )
     except (OSError, subprocess.TimeoutExpired) as error:
         raise KubectlError(f"kubectl failed: {error}") from error
-    if done.returncode != 0:
-        raise KubectlError(f"kubectl failed: {done.stderr.strip()}")
-    return json.loads(done.stdout)
+    if done.returncode == 0 or words[0] == "exec":
+        with contextlib.suppress(ValueError):
+            return json.loads(done.stdout)
+    raise KubectlError(f"kubectl failed: {done.stderr.strip()}")
+
+
+def read_secret() -> str:
+    if not (path := os.environ.get("RAREGISTRY_SECRET_FILE")):
+        return os.environ.get("RAREGISTRY_SECRET", "").strip()
+    try:
+        with open(path, encoding="utf-8-sig") as file:
+            return file.read(4096).strip()
+    except (OSError, ValueError) as error:
+        sys.exit(f"Cannot read RAREGISTRY_SECRET_FILE: {error}")
+
+
+def why_needed(node: str, members: list[Any], status: Any) -> str | None:
+    """Says why the cluster cannot spare `node`, or returns None if it can."""
+    if len(members) < 3:  # Such a cluster can never spare a voter.
+        return None
+    working = {answer["node"] for answer in status["endpoints"] if answer.get("leader")}
+    working -= {node, *status["stalled_voters"]}
+    # While the members change, both the old and the new voters need a majority.
+    for side in ("before", "after"):
+        voters = {member["node"] for member in members if member[side] == "voter"}
+        if node in voters and 2 * len(voters & working) <= len(voters):
+            learners = {member["node"] for member in members} - voters
+            causes = [f"{n} is not working" for n in sorted(voters - working - {node})]
+            causes += [f"{n} is not a voter" for n in sorted(learners)]
+            return ", ".join(causes)
+    return None
 
 
 def ready_period(pod: Any) -> str | None:
@@ -45,9 +86,11 @@ def ready_period(pod: Any) -> str | None:
 
 
 class Update:
-    def __init__(self, namespace: str, timeout: int) -> None:
+    def __init__(self, namespace: str, timeout: int, tls: str | None) -> None:
         self.namespace = namespace
         self.timeout = timeout
+        self.tls = tls
+        self.secret = read_secret()
         self.last_progress = time.monotonic()
         self.first_seen: dict[str, float] = {}
 
@@ -57,6 +100,38 @@ class Update:
         if period is None:
             return False
         return now - self.first_seen.setdefault(period, now) >= seconds
+
+    def status(self, name: str, endpoints: str | None) -> Any:
+        """Runs `registryctl status` in a pod. By default, it asks that pod's node."""
+        command = ["registryctl", "status", "--output=json"]
+        if self.tls:
+            command.append(f"--tls={self.tls}")
+        if endpoints:
+            command.append(f"--endpoints={endpoints}")
+        elif self.tls:  # The certificate has the pod's full name.
+            script = 'exec "$@" --endpoints="$(hostname -f):7200"'
+            command = ["sh", "-c", script, "sh", *command]
+        if self.secret:
+            command = ["sh", "-c", WITH_SECRET, "sh", *command]
+        words = ["exec", "-i", name, "--", *command]
+        return kubectl(self.namespace, *words, body=self.secret + "\n")
+
+    def obstacle(self, name: str) -> str | None:
+        """Ready pods do not prove a majority, because a member may have no pod."""
+        own = self.status(name, None)["endpoints"][0]
+        if "error" in own:
+            return (
+                f"Cannot get the status of {name}: {own['detail'] or own['error']}\n"
+                "With TLS, pass --tls. With accounts, set RAREGISTRY_SECRET_FILE."
+            )
+        endpoints = ",".join(member["client_address"] for member in own["members"])
+        cause = why_needed(own["node"], own["members"], self.status(name, endpoints))
+        if cause is None:
+            return None
+        return (
+            f"Evicting {name} would cost the majority, because {cause}.\n"
+            "Repair, promote or remove those members with `registryctl member`."
+        )
 
     def evict(self, pod: Any) -> None:
         """Unlike a deletion, an eviction is refused if a drain has just taken a pod."""
@@ -107,6 +182,8 @@ class Update:
             return f"Waiting for {', '.join(waiting)} to stay ready for {pause} s."
         if target is None:
             return None
+        if target not in unready and (obstacle := self.obstacle(target)):
+            return obstacle
         self.evict(found[target])
         return f"Evicted {target}."
 
@@ -145,9 +222,12 @@ def main() -> None:
         metavar="SECONDS",
         help="the time limit for each pod; default: %(default)s",
     )
+    parser.add_argument(
+        "--tls", metavar="DIR", help="the pods' TLS directory, if clients need TLS"
+    )
     flags = parser.parse_args()
     try:
-        Update(flags.namespace, flags.timeout).run()
+        Update(flags.namespace, flags.timeout, flags.tls).run()
     except KubectlError as error:
         sys.exit(f"{error}\nCheck kubectl, its current context, and --namespace.")
     except KeyboardInterrupt:

@@ -2,6 +2,7 @@
 
 import json
 import math
+import os
 import unittest
 from typing import Any
 from unittest import mock
@@ -23,6 +24,11 @@ class UpdateTest(unittest.TestCase):
         self.pods: list[dict[str, Any]] = [
             {"uid": str(n), "image": "old", "ready_at": -100} for n in range(3)
         ]
+        self.members = {f"n{n}": ("voter", "voter") for n in (1, 2, 3)}
+        self.stalled: list[str] = []
+        self.denied = False
+        self.executed: list[tuple[tuple[str, ...], str]] = []
+        self.enterContext(mock.patch.dict("os.environ", clear=True))
         clock = mock.Mock(monotonic=lambda: self.now, sleep=self.sleep)
         self.enterContext(mock.patch.multiple(update, time=clock, kubectl=self.kubectl))
         self.enterContext(mock.patch("sys.argv", ["update.py"]))
@@ -44,14 +50,17 @@ class UpdateTest(unittest.TestCase):
     def kubectl(self, namespace: str, *words: str, body: str = "") -> Any:
         if words[0] == "create":
             return self.evict(json.loads(body))
+        if words[0] == "exec":
+            self.executed.append((words, body))
+            return self.status(int(words[2][-1]), words[-1])
         if words[1] == "pods":
-            gone_at = [pod.get("gone_at", math.inf) for pod in self.pods]
-            return {"items": [self.item(n) for n in range(3) if self.now < gone_at[n]]}
+            gone_at = enumerate(pod.get("gone_at", math.inf) for pod in self.pods)
+            return {"items": [self.item(n) for n, time in gone_at if self.now < time]}
         observed = self.now >= self.observed_at
         return {
             "metadata": {"generation": 2},
             "spec": {
-                "replicas": 3,
+                "replicas": len(self.pods),
                 "minReadySeconds": PAUSE,
                 "updateStrategy": {"type": self.strategy},
             },
@@ -60,6 +69,24 @@ class UpdateTest(unittest.TestCase):
                 "updateRevision": self.image if observed else "old",
             },
         }
+
+    def status(self, ordinal: int, last_flag: str) -> Any:
+        """A member's address is its name, and only members with a pod respond."""
+        self.assertGreaterEqual(self.now, self.pods[ordinal]["ready_at"])
+        nodes = [f"n{ordinal + 1}"]
+        if last_flag.startswith("--endpoints="):
+            nodes = last_flag.removeprefix("--endpoints=").split(",")
+        members = [
+            {"node": node, "client_address": node, "before": before, "after": after}
+            for node, (before, after) in self.members.items()
+        ]
+        endpoints = [
+            {"node": node, "leader": "n1", "members": members}
+            if int(node[1:]) <= len(self.pods) and not self.denied
+            else {"error": "unavailable", "detail": "no response"}
+            for node in nodes
+        ]
+        return {"endpoints": endpoints, "stalled_voters": self.stalled}
 
     def item(self, n: int) -> dict[str, Any]:
         """A terminating pod still reports that it is ready."""
@@ -138,6 +165,43 @@ class UpdateTest(unittest.TestCase):
     def test_a_slow_controller_does_not_end_the_update(self) -> None:
         self.observed_at = 100
         self.succeeds([2, 1, 0])
+
+    def test_voters_without_pods_must_be_removed_first(self) -> None:
+        self.members |= {"n4": ("voter", "voter"), "n5": ("voter", "voter")}
+        self.stops("majority, because n4 is not working, n5 is not working", [])
+        del self.members["n5"]
+        self.stops("majority, because n4 is not working", [])
+        self.members["n4"] = ("voter", "none")
+        self.stops("majority, because n4 is not working", [])
+        self.members["n4"] = ("learner", "learner")
+        self.succeeds([2, 1, 0])
+
+    def test_a_learner_is_replaced_but_does_not_count(self) -> None:
+        self.members["n3"] = ("learner", "learner")
+        self.stops("raregistry-1 would cost the majority.* n3 is not a voter", [2])
+
+    def test_a_stalled_voter_does_not_count(self) -> None:
+        self.stalled = ["n1"]
+        self.stops("n1 is not working", [])
+
+    def test_an_unready_pod_is_replaced_despite_dead_voters(self) -> None:
+        self.members |= {"n4": ("voter", "voter"), "n5": ("voter", "voter")}
+        self.pods[0]["ready_at"] = math.inf
+        self.stops("would cost the majority", [0])
+
+    def test_a_single_node_is_replaced(self) -> None:
+        del self.pods[1:], self.members["n2"], self.members["n3"]
+        self.succeeds([0])
+
+    def test_no_pod_is_evicted_without_a_status(self) -> None:
+        self.denied = True
+        self.stops("no response\n.*--tls.*RAREGISTRY_SECRET_FILE", [])
+
+    def test_the_secret_is_not_an_argument(self) -> None:
+        os.environ["RAREGISTRY_SECRET"] = "rr_secret"
+        self.succeeds([2, 1, 0])
+        self.assertEqual({body for _, body in self.executed}, {"rr_secret\n"})
+        self.assertNotIn("rr_secret", str([words for words, _ in self.executed]))
 
     def test_a_rolling_update_is_rejected(self) -> None:
         self.strategy = "RollingUpdate"

@@ -1,7 +1,7 @@
 """Real nodes form a cluster with the settings and probes of the Kubernetes example.
 
 Arguments: the manifest, the Containerfile, registryd, registryctl, docs/kubernetes.md,
-maintenance.yaml, docs/recovery.md, past.yaml.
+maintenance.yaml, docs/recovery.md, past.yaml, backup.yaml.
 
 The test stands in for the kubelet and for DNS. Each pod gets a network namespace, a
 host name, its volumes and a read-only root. /etc/hosts has the Services' DNS records.
@@ -31,8 +31,10 @@ PAGE, MAINTENANCE = (pathlib.Path(name).absolute() for name in sys.argv[5:7])
 RECOVERY_PAGE, PAST = (pathlib.Path(name).absolute() for name in sys.argv[7:9])
 OBJECTS = {
     (item["kind"], item["metadata"]["name"]): item
-    for item in yaml.safe_load_all(pathlib.Path(MANIFEST).read_text())
+    for file in (MANIFEST, sys.argv[9])
+    for item in yaml.safe_load_all(pathlib.Path(file).read_text())
 }
+JOB = OBJECTS["CronJob", "backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
 SET = OBJECTS["StatefulSet", "raregistry"]
 POD = SET["spec"]["template"]["spec"]
 (CONTAINER,) = POD["containers"]
@@ -93,13 +95,13 @@ class Pod:
         for mount in self.container["volumeMounts"]:
             name, target = mount["name"], pathlib.Path(f"{root}{mount['mountPath']}")
             target.mkdir(parents=True)
-            if name in claims:
-                (self.claims / name / "lost+found").mkdir(parents=True, exist_ok=True)
-                commands.append(f"mount --bind {self.claims / name} {target}")
+            if name in claims or "persistentVolumeClaim" in volumes[name]:
+                (self.claims / "data/lost+found").mkdir(parents=True, exist_ok=True)
+                commands.append(f"mount --bind {self.claims / 'data'} {target}")
                 if mount.get("readOnly"):
                     commands.append(f"mount -o remount,bind,ro {target}")
             elif "emptyDir" in volumes[name]:
-                size = volumes[name]["emptyDir"]["sizeLimit"].removesuffix("i")
+                size = volumes[name]["emptyDir"].get("sizeLimit", "1G").removesuffix("i")
                 commands.append(f"mount -t tmpfs -o size={size} tmpfs {target}")
             else:
                 files = OBJECTS["ConfigMap", volumes[name]["configMap"]["name"]]["data"]
@@ -198,8 +200,8 @@ class ManifestTest(unittest.TestCase):
         self.assertGreater(CONTAINER["readinessProbe"]["initialDelaySeconds"], 30)
 
     def test_the_maintenance_pods_match_the_nodes(self) -> None:
-        for file in MAINTENANCE, PAST:
-            spec = yaml.safe_load(file.read_text())["spec"]
+        pods = [yaml.safe_load(file.read_text()) for file in (MAINTENANCE, PAST)]
+        for spec in JOB, *(pod["spec"] for pod in pods):
             self.assertEqual(spec["securityContext"], POD["securityContext"])
             self.assertEqual(spec["containers"][0]["image"], CONTAINER["image"])
 
@@ -274,8 +276,11 @@ class ClusterTest(unittest.TestCase):
             case ["apply", "-f", "-"]:
                 text = (self.directory / "applied.yaml").read_text()
                 spec = yaml.safe_load(text)["spec"]
-                self.assertIn(f"claimName: data-{spec['hostname']}", text)
-                self.idle = Pod(self.directory, spec["hostname"][-1], spec)
+                ordinal = "backups"
+                if "claimName: backups" not in text:
+                    self.assertIn(f"claimName: data-{spec['hostname']}", text)
+                    ordinal = spec["hostname"][-1]
+                self.idle = Pod(self.directory, ordinal, spec)
                 self.idle.start()
                 self.addCleanup(self.idle.stop)
             case ["apply", "-f", "examples/kubernetes/past.yaml"]:
@@ -284,6 +289,15 @@ class ClusterTest(unittest.TestCase):
                 self.idle = Pod(self.directory, claim[-1], spec)
                 self.idle.start()
                 self.addCleanup(self.idle.stop)
+            case ["create", "job", _, "--from=cronjob/backup"]:
+                self.job = Pod(self.directory, "backups", JOB)
+                self.job.start()
+            case ["wait", "job/backup-now", *_]:
+                self.assertEqual(self.job.process.wait(), 0)
+            case ["apply", "-f", "examples/kubernetes/backup.yaml"]:
+                pass
+            case ["delete", "job", "backup-now"]:
+                pass
             case ["scale", "statefulset/raregistry", replicas]:
                 self.scale(int(replicas.removeprefix("--replicas=")))
             case ["wait", "statefulset/raregistry", _, condition]:
@@ -292,8 +306,9 @@ class ClusterTest(unittest.TestCase):
                 pass
             case ["delete", "pod", "maintenance" | "past"]:
                 self.idle.stop()
-            case ["delete", "pvc", claim, _]:
-                shutil.rmtree(self.directory / claim.removeprefix("data-"))
+            case ["delete", "pvc", *claims]:
+                for claim in set(claims) - {"--ignore-not-found"}:
+                    shutil.rmtree(self.directory / claim.removeprefix("data-"))
             case _:
                 self.fail(f"The test does not know the kubectl command {words}.")
         return "true"
@@ -348,7 +363,13 @@ class ClusterTest(unittest.TestCase):
 
     def check_recovery(self) -> None:
         self.ctl("create", "earlier", "--kind=unique")
+        volume = self.directory / "raregistry-backups/data"
+        volume.mkdir(parents=True)
+        for year in range(2001, 2009):
+            (volume / f"{year}.backup").touch()
         self.follow("Back up")
+        kept = sorted(file.name for file in volume.glob("*.*"))
+        self.assertEqual((len(kept), kept[0]), (7, "2003.backup"))
         self.ctl("create", "later", "--kind=unique")
         # The surviving volume must have the last write.
         until(lambda: self.try_transfer("2"))
@@ -401,6 +422,10 @@ class ClusterTest(unittest.TestCase):
         self.check_reload()
         self.check_undo()
         self.check_recovery()
+        self.check_growth()
+        self.follow("Shrink")
+        self.assertEqual(len(re.findall(r"n\d.* voter", self.ctl("member"))), 3)
+        self.assertEqual(len(self.pods), 3)
         self.check_growth()
 
 
