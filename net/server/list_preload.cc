@@ -45,10 +45,14 @@ void ListPreload::Poll() {
     return;
   }
   const auto kept = loading_.get();
-  if (const std::optional<TlsSettings> next = std::exchange(queued_, {})) {
-    Request(*next);
-  } else {
+  const std::optional<TlsSettings> next = std::exchange(queued_, {});
+  // Repeated requests postpone a reload only once.
+  postponed_ = next.has_value() && !postponed_;
+  if (!postponed_) {
     reload_();
+  }
+  if (next.has_value()) {
+    Request(*next);
   }
 }
 

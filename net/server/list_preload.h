@@ -24,11 +24,13 @@ class ListPreload {
   // Reloads at once if the lists are small, and otherwise in a later Poll.
   void Request(const TlsSettings& next);
   void Poll();
+  bool pending() const { return loading_.valid(); }
 
  private:
   const std::function<void()> reload_;
   std::future<std::vector<std::shared_ptr<const Certificates>>> loading_;
   std::optional<TlsSettings> queued_;  // requested while `loading_` is valid
+  bool postponed_ = false;
 };
 
 }  // namespace raregistry::net

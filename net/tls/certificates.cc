@@ -218,13 +218,13 @@ void NoteOwnChain(Certificates* out) {
     X509* anchor = AnchorOf(chain);
     include(chain, sk_X509_num(chain) - 1);
     // Peers may trust only a root above the anchor. They also need the copy of
-    // the anchor that is in tls.crt.
+    // the anchor that is in tls.crt, which may be older than that in ca.crt.
     for (const X509* one : out->revocations.TrustedChainFrom(anchor)) {
       out->trusted_expiry.NoteUse(one);
     }
     for (int i = 0; i < sk_X509_num(behind); ++i) {
       X509* sent = sk_X509_value(behind, i);
-      if (X509_cmp(sent, anchor) == 0 && X509_self_signed(sent, 0) != 1) {
+      if (AreOneAuthority(sent, anchor) && X509_self_signed(sent, 0) != 1) {
         out->own_expiry.Include(Expiry::Of(sent));
       }
     }

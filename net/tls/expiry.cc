@@ -27,6 +27,12 @@ void Expiry::Include(const Expiry& other) {
   }
 }
 
+bool AreOneAuthority(const X509* one, const X509* other) {
+  return X509_subject_name_cmp(one, other) == 0 &&
+         ASN1_STRING_cmp(X509_get0_pubkey_bitstr(one),
+                         X509_get0_pubkey_bitstr(other)) == 0;
+}
+
 void AuthorityExpiry::Add(X509* authority) {
   X509_up_ref(authority);
   authorities_.emplace_back(authority, &X509_free);
@@ -36,9 +42,7 @@ void AuthorityExpiry::Add(X509* authority) {
 void AuthorityExpiry::NoteUse(const X509* anchor) const {
   Expiry longest;
   for (const std::shared_ptr<X509>& one : authorities_) {
-    if (X509_subject_name_cmp(one.get(), anchor) == 0 &&
-        ASN1_STRING_cmp(X509_get0_pubkey_bitstr(one.get()),
-                        X509_get0_pubkey_bitstr(anchor)) == 0) {
+    if (AreOneAuthority(one.get(), anchor)) {
       longest =
           std::ranges::max(longest, Expiry::Of(one.get()), {}, &Expiry::ends);
     }

@@ -39,6 +39,9 @@ class AuthorityExpiry {
   mutable Expiry in_use_;
 };
 
+// Whether two certificates have the same subject and the same key.
+bool AreOneAuthority(const X509* one, const X509* other);
+
 }  // namespace raregistry::net
 
 #endif  // RAREGISTRY_NET_TLS_EXPIRY_H_

@@ -67,6 +67,13 @@ std::optional<PemBlock> ReadPemBlock(std::string_view text) {
   return block;
 }
 
+// `text` starts with kPemBegin. Such a line may also be a comment.
+bool StartsWithPemHeader(std::string_view text) {
+  const size_t end = text.find('\n');
+  return end == std::string_view::npos ||
+         text.substr(1, end).find(kPemDashes) != std::string_view::npos;
+}
+
 struct LoadedFile {
   std::string path;
   // Unset if the file was so new that its next change could have the same time.
@@ -97,7 +104,7 @@ std::shared_ptr<RevocationFile> RevocationFile::Parse(std::string_view text) {
         is_list ? RevocationList::Parse(std::move(block->der)) : nullptr;
     if (list != nullptr) {
       file->lists.push_back(list);
-    } else if (is_list || !block) {
+    } else if (is_list || (!block && StartsWithPemHeader(text.substr(begin)))) {
       // Unless it was commented out, it is corrupt.
       if (begin == 0 || text[begin - 1] == '\n') {
         return nullptr;

@@ -31,23 +31,47 @@ const unsigned char* BytesOf(std::string_view text) {
   return reinterpret_cast<const unsigned char*>(text.data());
 }
 
-// Takes the first element off `rest`, if it has this universal tag.
+// Takes the first element off `rest`, if it has this universal tag. OpenSSL
+// also reads indefinite lengths (BER), which end with an element of two zeros.
 DerElement TakeElement(std::string_view* rest, int tag) {
-  const unsigned char* content = BytesOf(*rest);
-  long size = 0;  // NOLINT(google-runtime-int)
-  int found = 0;
-  int tag_class = 0;
-  if (rest->empty() ||
-      (ASN1_get_object(&content, &size, &found, &tag_class, std::ssize(*rest)) &
-       ~V_ASN1_CONSTRUCTED) != 0 ||
-      found != tag || tag_class != V_ASN1_UNIVERSAL) {
-    return {};
+  constexpr int kIndefinite = 1;
+  std::string_view unread = *rest;
+  size_t header = 0;
+  size_t trailer = 0;
+  for (int depth = 0; header == 0 || depth > 0;) {
+    const unsigned char* content = BytesOf(unread);
+    long size = 0;  // NOLINT(google-runtime-int)
+    int found = 0;
+    int tag_class = 0;
+    const int flags = unread.empty()
+                          ? -1
+                          : ASN1_get_object(&content, &size, &found, &tag_class,
+                                            std::ssize(unread));
+    const bool universal = tag_class == V_ASN1_UNIVERSAL;
+    if ((flags & ~(V_ASN1_CONSTRUCTED | kIndefinite)) != 0 ||
+        (header == 0 && (found != tag || !universal))) {
+      return {};
+    }
+    const bool indefinite = (flags & kIndefinite) != 0;
+    if (header == 0) {
+      header = static_cast<size_t>(content - BytesOf(unread));
+      trailer = indefinite ? 2 : 0;
+    }
+    depth += indefinite ? 1 : found == V_ASN1_EOC && universal ? -1 : 0;
+    unread.remove_prefix(static_cast<size_t>(content - BytesOf(unread) + size));
   }
-  const auto header = static_cast<size_t>(content - BytesOf(*rest));
-  const std::string_view whole =
-      rest->substr(0, header + static_cast<size_t>(size));
-  rest->remove_prefix(whole.size());
-  return {whole, whole.substr(header)};
+  const std::string_view whole = rest->substr(0, rest->size() - unread.size());
+  *rest = unread;
+  return {whole, whole.substr(header, whole.size() - header - trailer)};
+}
+
+// Returns an integer's content in its shortest form, or nothing.
+std::string_view TakeSerial(std::string_view* rest) {
+  std::string_view serial = TakeElement(rest, V_ASN1_INTEGER).content;
+  while (serial.size() > 1 && serial[0] == 0 && BytesOf(serial)[1] < 0x80) {
+    serial.remove_prefix(1);
+  }
+  return serial;
 }
 
 DerElement TakeTime(std::string_view* rest) {
@@ -79,15 +103,6 @@ bool NamesCa(std::string_view extension, const X509_NAME* ca) {
   return false;
 }
 
-// OpenSSL also reads a list whose outer length is indefinite (BER).
-std::string ToDer(std::string_view ber) {
-  const auto list = Decode(ber, &d2i_X509_CRL, &X509_CRL_free);
-  const int size = list == nullptr ? 0 : i2d_X509_CRL(list.get(), nullptr);
-  std::string der(static_cast<size_t>(std::max(size, 0)), 0);
-  auto* end = reinterpret_cast<unsigned char*>(der.data());
-  return size > 0 && i2d_X509_CRL(list.get(), &end) > 0 ? der : "";
-}
-
 }  // namespace
 
 int64_t SecondsOf(const ASN1_TIME* time) {
@@ -100,7 +115,7 @@ int64_t SecondsOf(const ASN1_TIME* time) {
 
 std::shared_ptr<const RevocationList> RevocationList::Parse(std::string der) {
   auto list = std::make_shared<RevocationList>();
-  list->der_ = der.starts_with("\x30\x80") ? ToDer(der) : std::move(der);
+  list->der_ = std::move(der);
   std::string_view rest = list->der_;
   std::string_view parts = TakeElement(&rest, V_ASN1_SEQUENCE).content;
   const DerElement signed_part = TakeElement(&parts, V_ASN1_SEQUENCE);
@@ -139,7 +154,7 @@ bool RevocationList::ReadEntries(std::string_view entries) {
   bool foreign = false;
   while (!entries.empty()) {
     std::string_view entry = TakeElement(&entries, V_ASN1_SEQUENCE).content;
-    const std::string_view serial = TakeElement(&entry, V_ASN1_INTEGER).whole;
+    const std::string_view serial = TakeSerial(&entry);
     if (serial.empty() || TakeTime(&entry).whole.empty()) {
       return false;
     }
@@ -172,8 +187,9 @@ bool RevocationList::Names(const X509* certificate) const {
   std::string serial(
       static_cast<size_t>(std::max(i2d_ASN1_INTEGER(number, nullptr), 0)), 0);
   auto* end = reinterpret_cast<unsigned char*>(serial.data());
+  std::string_view encoded = serial;
   return !serial.empty() && i2d_ASN1_INTEGER(number, &end) > 0 &&
-         std::ranges::binary_search(serials_, std::string_view(serial));
+         std::ranges::binary_search(serials_, TakeSerial(&encoded));
 }
 
 bool RevocationList::IsSignedBy(const X509* authority) const {

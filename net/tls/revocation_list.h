@@ -46,7 +46,7 @@ class RevocationList {
 
   std::string der_;  // The views below point into it.
   std::string_view signed_part_;
-  std::vector<std::string_view> serials_;  // sorted, with tag and length
+  std::vector<std::string_view> serials_;  // sorted
   std::shared_ptr<X509_NAME> issuer_;
   std::shared_ptr<X509_ALGOR> algorithm_;
   std::shared_ptr<ASN1_BIT_STRING> signature_;

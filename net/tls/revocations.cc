@@ -71,11 +71,19 @@ bool Revocations::IsListed(const X509* certificate, const X509* issuer) const {
   }
   for (const RevocationList* list : ignored) {
     // During a rotation, two CAs with one name use the same serial numbers.
-    if (!has_own_list || !IsFromAny(*list, authorities_)) {
+    if (!has_own_list || !IsFromKnownCa(*list)) {
       list->NoteIgnoredEntry();
     }
   }
   return listed;
+}
+
+bool Revocations::IsFromKnownCa(const RevocationList& list) const {
+  if (IsFromAny(list, authorities_) || IsFromAny(list, own_issuers_)) {
+    return true;
+  }
+  const std::lock_guard lock(mutex_);
+  return verified_.contains(&list);
 }
 
 X509* Revocations::TrustedIssuerOf(X509* certificate) const {
@@ -183,15 +191,13 @@ std::vector<std::string> Revocations::Warnings(bool waits_for_peer) const {
           " is a delta list without its base list; certificates that only the "
           "base list revokes are accepted");
     }
-    const bool known =
-        IsFromAny(*list, authorities_) || IsFromAny(*list, own_issuers_);
+    const bool known = IsFromKnownCa(*list);
     const std::lock_guard lock(mutex_);
     if (list->ignored_count() != ignored_before_.at(list.get())) {
       warn(
           " names a certificate in use, but is not signed by a known CA that "
           "issued it; ignoring that entry");
-    } else if (!known && !verified_.contains(list.get()) &&
-               (met_peer_ || !waits_for_peer)) {
+    } else if (!known && (met_peer_ || !waits_for_peer)) {
       warn(
           " is not signed by a CA in ca.crt or tls.crt; it has no effect "
           "unless the other side sends the certificate of its CA");
@@ -204,7 +210,7 @@ std::string Revocations::LossSince(const Revocations& before) const {
   std::string loss;
   for (const auto& old : before.lists()) {
     if (std::ranges::none_of(lists(), [&](const auto& list) {
-          return AreOfOneCa(*old, *list);
+          return AreOfOneCa(*old, *list) && before.AreOfOneCa(*old, *list);
         })) {
       loss = "no longer has the list of " + old->IssuerText();
     }

@@ -52,6 +52,8 @@ class Revocations {
   const Lists& lists() const;
   // `issuer` is null if it is unknown, or if the certificate is a root.
   bool IsListed(const X509* certificate, const X509* issuer) const;
+  // The files or a peer's chain have shown its CA.
+  bool IsFromKnownCa(const RevocationList& list) const;
   X509* TrustedIssuerOf(X509* certificate) const;
   // Whether the lists have the same issuer, and no known CA tells them apart.
   bool AreOfOneCa(const RevocationList& one, const RevocationList& other) const;

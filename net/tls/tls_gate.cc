@@ -319,12 +319,14 @@ TlsCipher::Refused TlsGate::Impl::RefusalOf(const Attempt& attempt) {
     const std::shared_ptr<Impl> self = weak.lock();
     if (self == nullptr) return;
     const std::shared_ptr<const Certificates> own = self->certificates();
-    const std::string text = absl::StrCat(
-        EscapeForLog(attempt.address),
-        own != nullptr && own->own
-            ? " rejected the certificate in "
-            : " requires a client certificate, but there is none in ",
-        self->options_.folder, ": ", why);
+    const char* const cause =
+        own == nullptr || !own->own
+            ? " requires a client certificate, but there is none in "
+        : own->server_only && self->options_.withholds_server_only
+            ? " requires a client certificate, but only a server's is in "
+            : " rejected the certificate in ";
+    const std::string text = absl::StrCat(EscapeForLog(attempt.address), cause,
+                                          self->options_.folder, ": ", why);
     self->failures_.Failed(attempt.address, text, /*after_handshake=*/true);
     self->NotePlaintext(attempt, DialFailure::kOther);
     self->Post([impl = self.get(), text] {

@@ -474,6 +474,7 @@ std::optional<int> ServeOnce(const CommandLine& line,
   if (absl::IsUnavailable(status) && !net::CountsAsEmpty(config)) {
     NodeLog().Warn(status.message(), "; starting again");
     if (!relay->has_value()) relay->emplace();
+    if (preload.pending()) std::raise(SIGHUP);  // for the next server
     return std::nullopt;
   }
   const std::optional<registry::DirectoryLabel> label = (*server)->next_label();

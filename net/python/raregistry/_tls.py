@@ -29,8 +29,9 @@ _PARTIAL_CHAIN = 0x80000  # X509_V_FLAG_PARTIAL_CHAIN, which Python names from 3
 _BEGIN = b"-----BEGIN "
 _BLOCK = rb"-----BEGIN ([\w ]+)-----([^-]*(?:-(?!----)[^-]*)*)-----END \1-----"
 _PEM = re.compile(b"^" + _BLOCK, re.MULTILINE)
-_LINE_BEGINS = re.compile(b"^" + _BEGIN, re.MULTILINE)
-_INDENTED_LINE_BEGINS = re.compile(rb"^[ \t\xef\xbb\xbf]+" + _BEGIN, re.MULTILINE)
+_HEADER = _BEGIN + rb".*(-----|\Z)"  # Another such line is a comment.
+_LINE_BEGINS = re.compile(b"^" + _HEADER, re.MULTILINE)
+_INDENTED_LINE_BEGINS = re.compile(rb"^[ \t\xef\xbb\xbf]+" + _HEADER, re.MULTILINE)
 _INTEGER, _UTC_TIME, _SEQUENCE = 0x02, 0x17, 0x30
 _OCTET_STRING, _EXTENSIONS, _DIRECTORY_NAME = 0x04, 0xA0, 0xA4
 _FILE_BYTES_MAX = 64 << 20
@@ -143,22 +144,27 @@ class Trust:
             revoked |= any(listing in signed for listing in self._lists_of(one))
             for listing in self._lists_of(one):
                 # During a rotation, two CAs with one name use the same serial numbers.
-                of_twin = signed and any(map(listing.may_be_from, self.authorities))
+                of_twin = signed and self._is_of_known_ca(listing)
                 if listing not in signed and not of_twin:
                     ignored.append(listing)
         self._report_unknown_lists(ignored)
         return revoked
 
-    def _report_unknown_lists(self, ignored: Sequence[_List]) -> None:
+    def _signers_of(self, one: _List) -> list[_Certificate]:
+        return list(filter(one.may_be_from, (*self.authorities, *self.own_issuers)))
+
+    def _is_of_known_ca(self, one: _List) -> bool:
         """A program often has only the root CA, and learns the others from a node."""
-        known = (*self.authorities, *self.own_issuers)
+        return one in self.verified or bool(self._signers_of(one))
+
+    def _report_unknown_lists(self, ignored: Sequence[_List]) -> None:
         for one in self.lists:
             if one in ignored:
                 self._report(
                     f"{one} names a certificate in use, but is not signed by a known CA"
                     " that issued it; ignoring that entry"
                 )
-            elif one not in self.verified and not any(map(one.may_be_from, known)):
+            elif not self._is_of_known_ca(one):
                 self._report(
                     f"{one} is not signed by a CA in ca.crt or tls.crt; it has no"
                     " effect unless the other side sends the certificate of its CA"
@@ -180,20 +186,20 @@ class Trust:
         for one in self.lists:
             if one.has_foreign_entries:
                 self._report(f"{one} has entries for other CAs; ignoring those entries")
-            if one.is_delta and all(o.is_delta for o in self._lists_like(one)):
+            if one.is_delta and all(o.is_delta for o in self._lists_like(one, self)):
                 self._report(
                     f"{one} is a delta list without its base list; certificates that"
                     " only the base list revokes are accepted"
                 )
         old = before.lists if before else ()
-        if gone := [one for one in old if not self._lists_like(one)]:
+        if gone := [one for one in old if not self._lists_like(one, before or self)]:
             self._report(f"{gone[0]} has disappeared, so {_ACCEPTED_AGAIN}")
         elif len(self.lists) < len(old):
             self._report(f"it has fewer lists than before, so {_ACCEPTED_AGAIN}")
 
-    def _lists_like(self, one: _List) -> list[_List]:
+    def _lists_like(self, one: _List, source: Trust) -> list[_List]:
         """The lists that have this issuer, unless a known CA tells them apart."""
-        signers = list(filter(one.may_be_from, (*self.authorities, *self.own_issuers)))
+        signers = self._signers_of(one) + source._signers_of(one)
         named = (other for other in self.lists if other.issuer == one.issuer)
         return [other for other in named if all(map(other.may_be_from, signers))]
 
@@ -345,6 +351,13 @@ def _read(path: pathlib.Path) -> list[_Certificate]:
 def _content_at(der: bytes, start: int) -> tuple[int, int]:
     """Where the content of the DER element at `start` begins and ends."""
     size, begin = der[start + 1], start + 2
+    if size == 0x80:  # An indefinite length (BER) ends with an element of two zeros.
+        end, depth = begin, 1
+        while depth:
+            opens = der[end + 1] == 0x80
+            depth += opens - (der[end] == 0)
+            end = end + 2 if opens else _content_at(der, end)[1]
+        return begin, end
     if size & 0x80:
         begin += size & 0x7F
         size = int.from_bytes(der[start + 2 : begin], "big")
@@ -359,7 +372,8 @@ def _elements(der: bytes) -> Iterator[tuple[int, bytes]]:
     while end < len(der):
         tag = der[end]
         begin, end = _content_at(der, end)
-        yield tag, der[begin:end]
+        if tag:
+            yield tag, der[begin:end]
 
 
 def _signed_fields(der: bytes, *tags: int) -> list[bytes]:

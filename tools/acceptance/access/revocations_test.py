@@ -9,6 +9,7 @@ import ssl
 import subprocess
 import tempfile
 import textwrap
+import time
 import unittest
 from unittest import mock
 
@@ -44,14 +45,18 @@ def entry(serial, *extensions):
     return der(0x30, der(0x02, number), DATE, more)
 
 
-def sign(authority, issuer, entries, extensions=b""):
-    """Returns a list in DER. `openssl ca` cannot write every kind of entry."""
+def ber(tag, *parts):
+    return bytes([tag, 0x80]) + b"".join(parts) + b"\0\0"
+
+
+def sign(authority, issuer, entries, extensions=b"", wrap=der):
+    """Returns an encoded list. `openssl ca` cannot write every kind of entry."""
     more = der(0xA0, der(0x30, extensions)) if extensions else b""
-    fields = (name(issuer), DATE, b"\x17\x0d491231000000Z", der(0x30, *entries), more)
-    signed = der(0x30, b"\x02\x01\x01", ECDSA_SHA256, *fields)
+    fields = (name(issuer), DATE, b"\x17\x0d491231000000Z", wrap(0x30, *entries), more)
+    signed = wrap(0x30, b"\x02\x01\x01", ECDSA_SHA256, *fields)
     words = ["openssl", "dgst", "-sha256", "-sign", f"{authority.path}.key"]
     signature = subprocess.run(words, input=signed, capture_output=True, check=True)
-    return der(0x30, signed, ECDSA_SHA256, der(0x03, b"\0", signature.stdout))
+    return wrap(0x30, signed, ECDSA_SHA256, der(0x03, b"\0", signature.stdout))
 
 
 def pem(data):
@@ -112,6 +117,7 @@ class RevocationsTest(unittest.TestCase):
         words = ("-in", f"{self.other.path}.key", "-aes128", "-passout", "pass:word")
         encrypted_key = Authority.openssl("ec", *words).encode()
         fingerprint = b"# SHA-256 " + b"a1" * 32 + b"\n"
+        long_form = ber(0x30, b"\x02\x81\x02", SERIAL.to_bytes(2, "big"), DATE)
         unread, unknown = "no revocation list in PEM", "not signed by a CA in"
         return {
             "correct": (first + harmless, False, None),
@@ -133,6 +139,8 @@ class RevocationsTest(unittest.TestCase):
             "delta": (harmless + pem(delta), True, None),
             "delta alone": (pem(delta), True, "without its base list"),
             "with a key": (encrypted_key + pem(revoking), True, unread),
+            "BER": (pem(sign(middle, b"middle", [long_form], wrap=ber)), True, None),
+            "banner": (b"-----BEGIN of the lists\n" + harmless, False, unread),
             "indirect": (harmless + pem(by_root), False, "entries for other CAs"),
         }
 
@@ -255,13 +263,31 @@ class RevocationsTest(unittest.TestCase):
         run = cluster.run_registryd("1", "--check")
         self.assertEqual((run.returncode, "crl.pem: line" in run.stderr), (0, True))
 
-    def test_a_node_reads_a_list_of_indefinite_length(self):
-        data = sign(self.middle, b"middle", [entry(SERIAL)])
-        content = data[2 + (data[1] & 0x7F if data[1] & 0x80 else 0) :]
-        (self.verifier / "crl.pem").write_bytes(pem(b"\x30\x80%s\0\0" % content))
-        cluster = self.serve(self.verifier)
-        cluster.end("1")
-        self.assertEqual(self.of_node(cluster), (True, []))
+    def test_replacing_a_ca_by_one_of_the_same_name_loses_its_list(self):
+        def trust(authority):
+            (self.verifier / "ca.crt").write_text(self.root.pem + authority.pem)
+            (self.verifier / "crl.pem").write_bytes(pem(sign(authority, b"middle", [])))
+
+        trust(self.signer)
+        node = self.serve(self.verifier).nodes["1"]
+        node.await_log("crl.pem: loaded")
+        before = raregistry._tls.load(self.verifier)
+        trust(self.middle)
+        node.reload("no longer has the list of /CN=middle")
+        with mock.patch("raregistry._log.warn") as warn:
+            raregistry._tls.load(self.verifier).report_unused_parts(before)
+        self.assertIn("has disappeared", warn.call_args.args[0])
+
+    def test_an_older_copy_of_a_trusted_ca_counts_for_the_own_expiry(self):
+        words = ("-in", f"{self.middle.path}.crt", *self.root.signer(), "-days", "1")
+        chain = self.verifier / "tls.crt"
+        older = Authority.openssl("x509", *words)
+        chain.write_text(chain.read_text().replace(self.middle.pem, older))
+        (self.verifier / "ca.crt").write_text(self.root.pem + self.middle.pem)
+        metric = "certificate_expiry_timestamp_seconds"
+        metric += '{listener="client",file="tls.crt"}'
+        end = self.serve(self.verifier).metrics("1")[metric]
+        self.assertLessEqual(end, time.time() + 86400)
 
     def test_a_repeated_certificate_is_still_presented(self):
         chain = self.verifier / "tls.crt"
