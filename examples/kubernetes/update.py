@@ -56,7 +56,9 @@ def read_secret() -> str:
         with open(path, encoding="utf-8-sig") as file:
             return file.read(4096).strip()
     except (OSError, ValueError) as error:
-        sys.exit(f"Cannot read RAREGISTRY_SECRET_FILE: {error}")
+        # The path is not printed, because it may be a misplaced secret.
+        cause = getattr(error, "strerror", "it is not text")
+        sys.exit(f"Cannot read RAREGISTRY_SECRET_FILE: {cause}")
 
 
 def why_needed(node: str, members: list[Any], status: Any) -> str | None:
@@ -74,6 +76,17 @@ def why_needed(node: str, members: list[Any], status: Any) -> str | None:
             causes += [f"{n} is not a voter" for n in sorted(learners)]
             return ", ".join(causes)
     return None
+
+
+def no_status(name: str, answer: Any) -> str:
+    text = (
+        f"Cannot get the status of {name}: {answer['detail'] or answer['error']}\n"
+        "With TLS, pass --tls. With accounts, set RAREGISTRY_SECRET_FILE; without "
+        "TLS, the pods then need RAREGISTRY_PLAINTEXT=1."
+    )
+    if answer["error"] == "permission_denied":
+        sys.exit(text)
+    return text
 
 
 def ready_period(pod: Any) -> str | None:
@@ -113,19 +126,31 @@ class Update:
             command = ["sh", "-c", script, "sh", *command]
         if self.secret:
             command = ["sh", "-c", WITH_SECRET, "sh", *command]
-        words = ["exec", "-i", name, "--", *command]
+        words = ["exec", "-i", name, "-c", "registryd", "--", *command]
         return kubectl(self.namespace, *words, body=self.secret + "\n")
 
-    def obstacle(self, name: str) -> str | None:
-        """Ready pods do not prove a majority, because a member may have no pod."""
-        own = self.status(name, None)["endpoints"][0]
+    def obstacle(self, name: str, ready: bool) -> str | None:
+        """Ready pods do not prove a majority, because a member may have no pod. An
+        unready pod may have a working voter, because the probe starts late."""
+        try:
+            own = self.status(name, None)["endpoints"][0]
+        except KubectlError:
+            if ready:
+                raise
+            return None
+        if not ready and not own.get("leader"):
+            return None
         if "error" in own:
-            return (
-                f"Cannot get the status of {name}: {own['detail'] or own['error']}\n"
-                "With TLS, pass --tls. With accounts, set RAREGISTRY_SECRET_FILE."
-            )
+            return no_status(name, own)
         endpoints = ",".join(member["client_address"] for member in own["members"])
-        cause = why_needed(own["node"], own["members"], self.status(name, endpoints))
+        status = self.status(name, endpoints)
+        # A node is more lenient with its loopback address than with its public one.
+        for member, answer in zip(own["members"], status["endpoints"]):
+            if ready and member["node"] == own["node"] and "error" in answer:
+                return no_status(name, answer)
+        if not ready and own["node"] in status["stalled_voters"]:
+            return None
+        cause = why_needed(own["node"], own["members"], status)
         if cause is None:
             return None
         return (
@@ -182,7 +207,7 @@ class Update:
             return f"Waiting for {', '.join(waiting)} to stay ready for {pause} s."
         if target is None:
             return None
-        if target not in unready and (obstacle := self.obstacle(target)):
+        if obstacle := self.obstacle(target, ready=target not in unready):
             return obstacle
         self.evict(found[target])
         return f"Evicted {target}."

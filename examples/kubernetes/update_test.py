@@ -26,7 +26,8 @@ class UpdateTest(unittest.TestCase):
         ]
         self.members = {f"n{n}": ("voter", "voter") for n in (1, 2, 3)}
         self.stalled: list[str] = []
-        self.denied = False
+        self.denied = ""  # the error of a status
+        self.local_access = False  # despite that error
         self.executed: list[tuple[tuple[str, ...], str]] = []
         self.enterContext(mock.patch.dict("os.environ", clear=True))
         clock = mock.Mock(monotonic=lambda: self.now, sleep=self.sleep)
@@ -72,18 +73,21 @@ class UpdateTest(unittest.TestCase):
 
     def status(self, ordinal: int, last_flag: str) -> Any:
         """A member's address is its name, and only members with a pod respond."""
-        self.assertGreaterEqual(self.now, self.pods[ordinal]["ready_at"])
-        nodes = [f"n{ordinal + 1}"]
+        pod = self.pods[ordinal]
+        if self.now < pod["ready_at"] and "works" not in pod:
+            raise update.KubectlError("The container is not running.")
+        nodes, denied = [f"n{ordinal + 1}"], "" if self.local_access else self.denied
         if last_flag.startswith("--endpoints="):
             nodes = last_flag.removeprefix("--endpoints=").split(",")
+            denied = self.denied
         members = [
             {"node": node, "client_address": node, "before": before, "after": after}
             for node, (before, after) in self.members.items()
         ]
         endpoints = [
             {"node": node, "leader": "n1", "members": members}
-            if int(node[1:]) <= len(self.pods) and not self.denied
-            else {"error": "unavailable", "detail": "no response"}
+            if int(node[1:]) <= len(self.pods) and not denied
+            else {"error": denied or "unavailable", "detail": "no response"}
             for node in nodes
         ]
         return {"endpoints": endpoints, "stalled_voters": self.stalled}
@@ -189,13 +193,29 @@ class UpdateTest(unittest.TestCase):
         self.pods[0]["ready_at"] = math.inf
         self.stops("would cost the majority", [0])
 
+    def test_an_unready_pod_may_have_a_needed_voter(self) -> None:
+        self.members |= {"n4": ("voter", "voter"), "n5": ("voter", "voter")}
+        self.pods[0] |= {"ready_at": math.inf, "works": True}
+        self.stops("raregistry-0 would cost the majority", [])
+        self.stalled = ["n1"]
+        self.stops("would cost the majority", [0])
+
     def test_a_single_node_is_replaced(self) -> None:
         del self.pods[1:], self.members["n2"], self.members["n3"]
         self.succeeds([0])
 
     def test_no_pod_is_evicted_without_a_status(self) -> None:
-        self.denied = True
-        self.stops("no response\n.*--tls.*RAREGISTRY_SECRET_FILE", [])
+        self.denied = "unavailable"
+        for self.local_access in False, True:
+            self.stops("no response\n.*--tls.*RAREGISTRY_SECRET_FILE", [])
+
+    def test_a_wrong_secret_ends_the_update_at_once(self) -> None:
+        self.denied = "permission_denied"
+        self.stops("^Cannot get the status", [])
+
+    def test_a_misplaced_secret_is_not_printed(self) -> None:
+        os.environ["RAREGISTRY_SECRET_FILE"] = "rr_secret"
+        self.stops("_FILE: No such file or directory$", [])
 
     def test_the_secret_is_not_an_argument(self) -> None:
         os.environ["RAREGISTRY_SECRET"] = "rr_secret"

@@ -101,7 +101,7 @@ class Pod:
                 if mount.get("readOnly"):
                     commands.append(f"mount -o remount,bind,ro {target}")
             elif "emptyDir" in volumes[name]:
-                size = volumes[name]["emptyDir"].get("sizeLimit", "1G").removesuffix("i")
+                size = volumes[name]["emptyDir"].get("sizeLimit", "1G").rstrip("i")
                 commands.append(f"mount -t tmpfs -o size={size} tmpfs {target}")
             else:
                 files = OBJECTS["ConfigMap", volumes[name]["configMap"]["name"]]["data"]
@@ -302,9 +302,9 @@ class ClusterTest(unittest.TestCase):
                 self.scale(int(replicas.removeprefix("--replicas=")))
             case ["wait", "statefulset/raregistry", _, condition]:
                 until(lambda: self.count_ready() == int(condition[-1]))
-            case ["wait", "pod" | "pod/maintenance" | "pod/past", *_]:
+            case ["wait", "pod" | "pod/maintenance" | "pod/past" | "pod/backups", *_]:
                 pass
-            case ["delete", "pod", "maintenance" | "past"]:
+            case ["delete", "pod", "maintenance" | "past" | "backups"]:
                 self.idle.stop()
             case ["delete", "pvc", *claims]:
                 for claim in set(claims) - {"--ignore-not-found"}:
