@@ -239,7 +239,7 @@ TEST_F(NewestBatch, IsNeverWrittenToASpareThatRelease16FailedToZero) {
   }
 }
 
-// Space that the node frees would go to whoever has filled the disk.
+// Another process could use up any space that the node frees.
 TEST_F(NewestBatch, ARestartKeepsTheReservedSpace) {
   Write({Vote()});
   const size_t size = disk_.Peek("data/n1/wal/spare2")->size();
