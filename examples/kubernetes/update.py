@@ -134,20 +134,22 @@ class Update:
         unready pod may have a working voter, because the probe starts late."""
         try:
             own = self.status(name, None)["endpoints"][0]
-        except KubectlError:
-            if ready:
+        except KubectlError as error:
+            if ready or "Forbidden" in str(error):
                 raise
             return None
+        if "error" in own and (ready or own["error"] == "permission_denied"):
+            return no_status(name, own)
         if not ready and not own.get("leader"):
             return None
-        if "error" in own:
-            return no_status(name, own)
         endpoints = ",".join(member["client_address"] for member in own["members"])
         status = self.status(name, endpoints)
         # A node is more lenient with its loopback address than with its public one.
+        silent = all("error" in answer for answer in status["endpoints"])
         for member, answer in zip(own["members"], status["endpoints"]):
-            if ready and member["node"] == own["node"] and "error" in answer:
-                return no_status(name, answer)
+            if member["node"] == own["node"] and "error" in answer:
+                if ready or silent:
+                    return no_status(name, answer)
         if not ready and own["node"] in status["stalled_voters"]:
             return None
         cause = why_needed(own["node"], own["members"], status)

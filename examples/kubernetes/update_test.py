@@ -213,6 +213,13 @@ class UpdateTest(unittest.TestCase):
         self.denied = "permission_denied"
         self.stops("^Cannot get the status", [])
 
+    def test_an_unready_pod_that_works_is_not_evicted_without_access(self) -> None:
+        self.pods[0] |= {"ready_at": math.inf, "works": True}
+        self.denied = "permission_denied"
+        self.stops("^Cannot get the status of raregistry-0", [])
+        self.denied, self.local_access = "unavailable", True
+        self.stops("Cannot get the status of raregistry-0", [])
+
     def test_a_misplaced_secret_is_not_printed(self) -> None:
         os.environ["RAREGISTRY_SECRET_FILE"] = "rr_secret"
         self.stops("_FILE: No such file or directory$", [])

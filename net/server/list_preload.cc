@@ -33,6 +33,7 @@ void ListPreload::Request(const TlsSettings& next) {
     queued_ = next;
   } else if (MemoryForRevocations(next.peers) < kSmallListMemory &&
              MemoryForRevocations(next.clients) < kSmallListMemory) {
+    postponed_ = false;
     reload_();
   } else {
     loading_ = std::async(&Preload, next);
@@ -46,7 +47,8 @@ void ListPreload::Poll() {
   }
   const auto kept = loading_.get();
   const std::optional<TlsSettings> next = std::exchange(queued_, {});
-  // Repeated requests postpone a reload only once.
+  // Repeated requests postpone a reload only once. If the lists have changed
+  // yet again, that reload parses them itself.
   postponed_ = next.has_value() && !postponed_;
   if (!postponed_) {
     reload_();

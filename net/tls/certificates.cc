@@ -224,7 +224,9 @@ void NoteOwnChain(Certificates* out) {
     }
     for (int i = 0; i < sk_X509_num(behind); ++i) {
       X509* sent = sk_X509_value(behind, i);
-      if (AreOneAuthority(sent, anchor) && X509_self_signed(sent, 0) != 1) {
+      if (AreOneAuthority(sent, anchor) &&
+          X509_issuer_name_cmp(sent, anchor) == 0 &&
+          X509_self_signed(sent, 0) != 1) {
         out->own_expiry.Include(Expiry::Of(sent));
       }
     }

@@ -69,9 +69,11 @@ std::optional<PemBlock> ReadPemBlock(std::string_view text) {
 
 // `text` starts with kPemBegin. Such a line may also be a comment.
 bool StartsWithPemHeader(std::string_view text) {
-  const size_t end = text.find('\n');
-  return end == std::string_view::npos ||
-         text.substr(1, end).find(kPemDashes) != std::string_view::npos;
+  constexpr size_t kHeaderBytesMax = 256;
+  std::string_view line = text.substr(0, kHeaderBytesMax);
+  line = line.substr(0, line.find('\n'));
+  return line.size() == text.size() ||
+         line.find(kPemDashes, 1) != std::string_view::npos;
 }
 
 struct LoadedFile {

@@ -96,6 +96,11 @@ class RevocationsTest(unittest.TestCase):
         self.addCleanup(cluster.close)
         return cluster
 
+    def own_expiry(self):
+        metric = "certificate_expiry_timestamp_seconds"
+        metric += '{listener="client",file="tls.crt"}'
+        return self.serve(self.verifier).metrics("1")[metric]
+
     def cases(self):
         """Each has the file, whether it revokes the subject, and the warning."""
         middle, hit = self.middle, [entry(SERIAL)]
@@ -284,10 +289,13 @@ class RevocationsTest(unittest.TestCase):
         older = Authority.openssl("x509", *words)
         chain.write_text(chain.read_text().replace(self.middle.pem, older))
         (self.verifier / "ca.crt").write_text(self.root.pem + self.middle.pem)
-        metric = "certificate_expiry_timestamp_seconds"
-        metric += '{listener="client",file="tls.crt"}'
-        end = self.serve(self.verifier).metrics("1")[metric]
-        self.assertLessEqual(end, time.time() + 86400)
+        self.assertLessEqual(self.own_expiry(), time.time() + 86400)
+
+    def test_an_unused_cross_certificate_does_not_count_for_the_expiry(self):
+        words = ("-in", f"{self.root.path}.crt", *self.other.signer(), "-days", "1")
+        chain = self.verifier / "tls.crt"
+        chain.write_text(chain.read_text() + Authority.openssl("x509", *words))
+        self.assertGreater(self.own_expiry(), time.time() + 86400)
 
     def test_a_repeated_certificate_is_still_presented(self):
         chain = self.verifier / "tls.crt"
