@@ -138,7 +138,10 @@ void Deliveries::Settle(HostedType* type, const Context& context) {
     return AskForVersion(&env);
   }
   intake.asked_ahead = intake.threads.quick();
-  intake.requests.Ask(*type, RoomOf(intake, env.now), &env);
+  // A small offer could consist of declined actors again, and hide all others.
+  const size_t room = RoomOf(intake, env.now);
+  intake.requests.Ask(
+      *type, intake.declined && room > 0 ? kTakenActorsMax : room, &env);
 }
 
 std::vector<ActivationId> Deliveries::OnDue(
@@ -151,7 +154,8 @@ std::vector<ActivationId> Deliveries::OnDue(
   std::vector<ActivationId> leaving;
   bool useful = false;
   TakeMessages take{type->settings.type};
-  const size_t room = intake.asked_ahead && !intake.threads.quick()
+  const size_t room = std::exchange(intake.declined, false) ||
+                              (intake.asked_ahead && !intake.threads.quick())
                           ? RoomOf(intake, env.now)
                           : kTakenActorsMax;
   for (DueActor& due : *offer) {
@@ -207,6 +211,7 @@ ActivationId Deliveries::PrepareTaking(const HostedType& type,
     activations.ReleaseOrphan(due.holder, &context.env);
     return {};
   } else if (type.condition.DeclinesMessagesOf(due.key, context.env.now)) {
+    intakes_.at(host).declined = true;
     return {};
   } else if (keys.size() >= type.settings.max_active && !make_room()) {
     intakes_.at(host).requests.NoteFull();

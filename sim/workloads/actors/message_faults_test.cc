@@ -284,7 +284,7 @@ TEST_F(NoIdleRoom, MessagesForAHungCanaryDoNotHoldUpOthers) {
     if (ms < 1'000) Send({"t", Key(ms), "new", "new"});
     if (ms >= 2'000 && ms < 10'000 && ms % 500 == 0) SendAt(ms, Key(ms));
   });
-  ExpectDoneWithin(7'500);
+  ExpectDoneWithin(1'000);
 }
 
 TEST_F(NoIdleRoom, OneHostRunsAsManyJobsAsItHasThreadsFor) {
