@@ -52,8 +52,6 @@ std::optional<registry::HttpResponse> RefuseMethodOfStream(
 
 void ParseStream(const registry::HttpRequest& request,
                  registry::Parameters* parameters, HttpCall* call) {
-  parameters->Know({"registry", "key", "method", "output", "request",
-                    "max_host_crashes", "after_crash"});
   if (!call->target.method.has_value()) {
     parameters->Refuse(
         "output=stream needs `method`, a Read method of an actor");
@@ -90,9 +88,14 @@ std::variant<HttpCall, registry::HttpResponse> ParseCall(
   registry::Parameters parameters(&target);
   const std::string* output = parameters.Text("output");
   const bool subscribes = output != nullptr && *output == "stream";
-  parameters.Know({"registry", "key", "method", "timeout", "session",
-                   "session_number", "sequence", "slot", "first", "output",
-                   "request", "max_host_crashes", "after_crash"});
+  if (subscribes) {
+    parameters.Know({"registry", "key", "method", "output", "request",
+                     "max_host_crashes", "after_crash"});
+  } else {
+    parameters.Know({"registry", "key", "method", "timeout", "session",
+                     "session_number", "sequence", "slot", "first", "output",
+                     "request", "max_host_crashes", "after_crash"});
+  }
   if (!subscribes && (output != nullptr || parameters.Has("request"))) {
     parameters.Refuse(
         "`output` and `request` are only for a subscription, with "

@@ -37,7 +37,8 @@ std::string PageOfFullyConfiguredNode() {
   figures.round_trips.emplace_back(raft::NodeId{2, 1}, raft::Millis(80));
   figures.messages["users"] = {.pending = 1};
   figures.listeners.emplace_back("client", ListenerFigures{});
-  figures.tls.emplace_back("client", TlsFigures{.own_ends = 1});
+  figures.tls.emplace_back("client",
+                           TlsFigures{.own_ends = 1, .own_renew_by = 1});
   NodeHealth view("/", "9.9.9", &times, raft::Time());
   view.Hear(figures, raft::Time());
   return view.Metrics(raft::Time()).body;

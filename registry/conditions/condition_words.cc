@@ -6,7 +6,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "absl/strings/str_split.h"
 #include "registry/protocol/command.h"
 #include "registry/text/parse.h"
 
@@ -273,10 +272,10 @@ std::span<const ConditionWord> StepWords() { return kStepWords; }
 absl::StatusOr<std::vector<ConditionPart>> ParseCondition(
     std::string_view text, std::span<const ConditionWord> more) {
   std::vector<ConditionPart> parts;
-  for (const auto word :
-       absl::StrSplit(std::string(text), ' ', absl::SkipEmpty())) {
-    absl::StatusOr<ConditionPart> part =
-        ParseConditionPart(std::string(word), more);
+  for (size_t at = text.find_first_not_of(' '); at != std::string_view::npos;
+       at = text.find_first_not_of(' ', text.find(' ', at))) {
+    absl::StatusOr<ConditionPart> part = ParseConditionPart(
+        std::string(text.substr(at, text.find(' ', at) - at)), more);
     if (!part.ok()) {
       return part.status();
     }

@@ -49,7 +49,8 @@ class CommandsTest(unittest.TestCase):
 
     def test_find_explains_a_wrong_name(self) -> None:
         self.assertIn(f"Did you mean {BUG}", self.run_tool(2, "find", "vote_forgoten"))
-        self.assertIn("actors:planted_tests", self.run_tool(2, "find", "no_alarm"))
+        output = self.run_tool(2, "find", "actor_not_handed_over")
+        self.assertIn("actors:planted_tests", output)
 
     def test_find_writes_a_small_scenario_and_its_page(self) -> None:
         for name in ["ack_before_sync", "ack_own_last_index"]:
@@ -96,7 +97,7 @@ class CommandsTest(unittest.TestCase):
         [flags] = re.findall(r"(--nodes=5) \\\n +(--disable_rule=\S+)", guide)
         # If the draws change, take seeds from the guide's sweep. In one of them, only
         # three nodes must be able to run after the heal.
-        seeds = ["--seeds=16..17", *flags]
+        seeds = ["--seeds=48..49", *flags]
         safe = simulator.simulate("two_replicas_commit,four_votes_elect", seeds)
         self.assertEqual(safe.returncode, 0, safe.stderr)
         unsafe = simulator.simulate("two_replicas_commit", seeds)

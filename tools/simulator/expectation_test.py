@@ -13,6 +13,7 @@ REGISTER = f"op 1s Register {NAME}; "
 LOOKUP = f"op 2s Lookup {NAME}; "
 WRITER = "workload writer; "
 KILL = "at 2s Kill victim=n1 length=1s; "
+TRANSFER = "at 2s Transfer to=n2; "
 CATCH_UP = "at 1s Kill victim=n3 length=2s; "
 
 # For each condition, a run in which it holds, and a run in which it does not.
@@ -24,6 +25,17 @@ RUNS = {
     "applied>=50": (WRITER, ""),
     "entry=50": (WRITER, ""),
     "voters=2": ("at 2s ChangeMembers remove=n3; ", ""),
+    "joint from=1s": ("at 2s ChangeMembers remove=n3; ", ""),
+    "transferring": (TRANSFER, ""),
+    "snapshotting": (WRITER + "at 2s Snapshot victim=n1; ", ""),
+    "installing": (WRITER + CATCH_UP + "at 2s Snapshot victim=n1; ", CATCH_UP),
+    "down": (KILL, ""),
+    "started from=1s": (KILL, ""),
+    "records>=1 from=2s until=2.5s": (WRITER, "at 1s Kill victim=n1,n2,n3 length=2s; "),
+    "sent=TimeoutNow": (TRANSFER, ""),
+    "received=TimeoutNow": (TRANSFER, ""),
+    "request=Register until=2s": (REGISTER, ""),
+    "probe=log-forgotten": (WRITER + "at 2s Snapshot victim=n1; ", ""),
     "election from=1s": (KILL, ""),
     "installed": (WRITER + CATCH_UP + "at 2s Snapshot victim=n1; ", CATCH_UP),
     "key=unique/db from=1.5s until=3s": (REGISTER + LOOKUP, REGISTER),

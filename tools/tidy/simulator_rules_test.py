@@ -22,7 +22,7 @@ REPORT = re.compile(
     r'|Restart\(\{|return \{|[fF]inding ?=? ?\{|\bDemand\w*\([^";]*)\s*"([a-z_]+)",'
 )
 # The ways in which a checker counts a judgment.
-COUNT = re.compile(r'(?:[Jj]udged\w*\(|\bDemand\w*\([^";]*)\s*"([a-z_]+)"')
+COUNT = re.compile(r'(?:[Jj]udged\w*\(|\bJudge\(|\bDemand\w*\([^";]*)\s*"([a-z_]+)"')
 
 
 class RulesTest(unittest.TestCase):
