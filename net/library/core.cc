@@ -40,6 +40,18 @@ uint64_t ForksSoFar() {
 // Until people hear for which function the end waits.
 constexpr auto kPatience = std::chrono::seconds(1);
 
+registry::ProgramOptions ProgramOptionsOf(const Settings& settings,
+                                          std::vector<std::string> endpoints,
+                                          bool in_memory) {
+  registry::ProgramOptions options{
+      .client = ClientOptionsOf(settings, std::move(endpoints)),
+      .actors = {.lease = raft::Millis(settings.actor_lease_ms),
+                 .host_crashes_max = settings.max_host_crashes,
+                 .reports = true}};
+  if (in_memory) options.client.cluster = raft::ClusterId();
+  return options;
+}
+
 }  // namespace
 
 // --------------------------------------------------------------------- Core
@@ -86,16 +98,9 @@ Core::Core(Settings settings)
       .cluster_folder = memory_ == nullptr ? folder : "",
       .calls_folder = memory_ == nullptr || policy->mutual_tls ? folder : "",
       .policy = *policy};
-  registry::ClientOptions client =
-      ClientOptionsOf(settings_, std::move(endpoints));
-  if (memory_ != nullptr) client.cluster = raft::ClusterId();
   try {
     background_ = std::make_unique<Background>(
-        registry::ProgramOptions{
-            .client = std::move(client),
-            .actors = {.lease = raft::Millis(settings_.actor_lease_ms),
-                       .host_crashes_max = settings_.max_host_crashes,
-                       .reports = true}},
+        ProgramOptionsOf(settings_, std::move(endpoints), memory_ != nullptr),
         ListenOf(settings_), tls,
         memory_ == nullptr ? SecretOf(settings_) : nullptr,
         [this](const Answer& what) { Report(what); });

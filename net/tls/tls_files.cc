@@ -1,7 +1,6 @@
 #include "net/tls/tls_files.h"
 
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <ctime>
@@ -157,10 +156,11 @@ void TlsFiles::Watch() {
   const absl::Status read = Read();
   const std::shared_ptr<const Certificates> now = in_use();
   const std::string refused(read.message());
+  struct stat file {};
   if (std::exchange(refused_, refused) != refused && !read.ok() &&
       (!needs_.tells_only_lists ||
        (now != nullptr &&
-        access((needs_.folder + "/crl.pem").c_str(), F_OK) == 0))) {
+        stat((needs_.folder + "/crl.pem").c_str(), &file) == 0))) {
     tell_(true,
           refused + (now == nullptr ? "; refusing all TLS connections"
                                     : "; still using the previous TLS files"));
@@ -180,7 +180,6 @@ void TlsFiles::Watch() {
   }
   // No refusal: Kubernetes mounts secrets so unless it is told otherwise.
   const std::string key = needs_.folder + "/tls.key";
-  struct stat file {};
   const bool open =
       stat(key.c_str(), &file) == 0 && (file.st_mode & S_IROTH) != 0;
   if (!std::exchange(key_is_open_, open) && open) {

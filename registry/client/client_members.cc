@@ -188,8 +188,9 @@ void Client::ContinueSurvey(ClientEffects* effects) {
     }
     if (lane.displaced) survey_.ScheduleRound(now_);
   }
-  if (!addresses.empty())
+  if (!addresses.empty()) {
     survey_.Measure(now_, addresses, &last_link_, effects);
+  }
 }
 
 LeaderCheck::Leader Client::LeaderLink() const {

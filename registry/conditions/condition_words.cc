@@ -274,8 +274,8 @@ absl::StatusOr<std::vector<ConditionPart>> ParseCondition(
   std::vector<ConditionPart> parts;
   for (size_t at = text.find_first_not_of(' '); at != std::string_view::npos;
        at = text.find_first_not_of(' ', text.find(' ', at))) {
-    absl::StatusOr<ConditionPart> part = ParseConditionPart(
-        std::string(text.substr(at, text.find(' ', at) - at)), more);
+    const std::string word(text.substr(at, text.find(' ', at) - at));
+    absl::StatusOr<ConditionPart> part = ParseConditionPart(word, more);
     if (!part.ok()) {
       return part.status();
     }

@@ -28,9 +28,10 @@ void MessageWaits::Examine(const registry::StateMachine& state,
     hands_over.try_emplace(host.settings.type, true).first->second &=
         host.library >= registry::kSchedulingSince;
   }
-  for (const auto& [type, is_current] : hands_over) {
+  for (const auto& entry : hands_over) {
+    const std::string& type = entry.first;
     const registry::Revision created = state.TypeOf(type);
-    if (!is_current ||
+    if (!entry.second ||
         state.mailboxes().CautionOf(created, time, state.version())) {
       continue;
     }

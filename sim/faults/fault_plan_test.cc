@@ -41,9 +41,9 @@ TEST(FaultPlanTest, RisesInTimeAndEndsBeforeTheHeal) {
 }
 
 // All but CleanStop, which only Profile::kMembership draws, Isolate,
-// the two of proxies, the three that need a workload, and the operator's
-// requests.
-constexpr size_t kFaultsOfAll = std::variant_size_v<Fault> - 10;
+// the two of proxies, the three that need a workload, the operator's
+// requests, and Intercept, ChangeSettings and EndFaults.
+constexpr size_t kFaultsOfAll = std::variant_size_v<Fault> - 13;
 
 // Swarm: every class is on in some seeds and off in others. The rarest are on in
 // one of 16.

@@ -175,7 +175,7 @@ std::string WhyNoRandomFaults(const Scenario& scenario,
         {random.from_us, DrawFaultOfKind(kind, scenario.config, &draws)});
   }
   return kinds.empty() ? "no kind of fault remains that this scenario allows"
-                       : std::string(Validate(tried).message());
+                       : absl::StrCat(Validate(tried).message());
 }
 
 std::vector<size_t> AddRandomFaults(const std::vector<RandomFaults>& lines,

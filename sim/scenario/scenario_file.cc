@@ -345,8 +345,9 @@ class ScenarioBuilder {
                line};
     };
     for (size_t i = 0; i < plan_.faults.size(); ++i) {
-      if (first.why.empty())
+      if (first.why.empty()) {
         first = {WhyInvalidWait(scenario_, i), fault_lines_[i]};
+      }
       check(fault_lines_[i], plan_.faults[i].fault, plan_.faults[i].at_us);
     }
     for (size_t i = 0; i < plan_.lingering.size(); ++i) {

@@ -314,7 +314,7 @@ class NeighborsWorkload : public ProgramWorkload {
   bool has_accounts_ = false;
   bool transferred_ = false;
   bool intrudes_ = false;  // The modest program has opened its sessions.
-  std::string secret_;  // of the administrator
+  std::string secret_;     // of the administrator
   RequestProgram* administrator_ = nullptr;
   RollingDeploy deploy_;
   std::vector<const LoadingNeighbor*> greedy_;

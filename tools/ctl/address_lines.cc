@@ -40,7 +40,7 @@ std::vector<std::string> AddressLines::Apply(const registry::ViewUpdate& update,
 void AddressLines::Remove(const std::string& address,
                           const registry::RegistrationChange& change,
                           raft::Time now) {
-  constexpr raft::Duration kRecent = raft::Millis(60'000);
+  static constexpr raft::Duration kRecent = raft::Millis(60'000);
   Holders& holders = holders_.at(address);
   const bool expired = change.gone == registry::Reason::kLeaseRanOut;
   const registry::Revision registered = change.registration.revision;

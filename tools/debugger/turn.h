@@ -170,8 +170,8 @@ struct Turn {
   registry::StepFacts facts;
   NodePause paused;          // before this turn
   raft::Duration disk_took;  // for one write
-  std::string unknown;  // what is missing from its Raft log and state
-  std::string differs;  // how it differs from the recording
+  std::string unknown;       // what is missing from its Raft log and state
+  std::string differs;       // how it differs from the recording
 };
 
 // Formats as "7.440s", rounding down, so that a printed time can be used as a

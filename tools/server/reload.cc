@@ -1,5 +1,6 @@
 #include "tools/server/reload.h"
 
+#include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "net/config/config_file.h"
 #include "net/config/settings.h"
@@ -27,7 +28,7 @@ void Reload(const std::vector<std::string>& args, net::RegistrydConfig* before,
   if (!valid.ok()) {
     spdlog::warn(
         "SIGHUP: reload failed; keeping the previous configuration: {}",
-        std::string(valid.message()));
+        absl::StrCat(valid.message()));
     return TellServiceManager("STATUS=running; the last reload failed");
   }
   const net::RegistrydConfig& now = line->config;

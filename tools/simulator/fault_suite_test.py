@@ -286,7 +286,8 @@ class WaitTest(SimulateCase):
 
     def test_a_chain_hits_that_node_and_survives_printing(self):
         text = """config leader=n2; when role=leader after=1s Kill victim=that length=1s
-            and Freeze victim=n1,n3 length=10ms; and when started Partition side=that length=1s
+            and Freeze victim=n1,n3 length=10ms
+            and when started Partition side=that length=1s
             expect seen down member=n2; expect never down member=n1"""
         output = self.scenario(text, "--strict", "--scenario_out=again")
         self.assertRegex(output, r"(?s)n2 crashes.*n3 is frozen.*n2 cannot exchange")
@@ -308,18 +309,22 @@ class WaitTest(SimulateCase):
             at 1.1s Kill victim=n1
             when transferring Power victim=that length=1s
             and when started member=that Kill victim=that length=1s
-            expect seen down member=n2 from=2.5s; expect never down member=n1 from=1.2s""",
+            expect seen down member=n2 from=2.5s
+            expect never down member=n1 from=1.2s""",
             "--strict",
         )
 
     def test_a_fault_takes_over_the_wait_of_a_needless_one(self):
         text = """config leader=n1; when role=leader Freeze victim=that length=1ms
             and after=1s Kill victim=that length=1s; expect never down"""
-        self.assertNotIn("Pause", self.scenario(text, "--shrink", code=16).split("seed 0\n")[1].split("#")[0])
+        output = self.scenario(text, "--shrink", code=16)
+        self.assertNotIn("Pause", output.split("seed 0\n")[1].split("#")[0])
 
     def test_a_waiting_fault_shrinks(self):
-        text = """config lying_disks=yes; workload writer; at 1s Freeze victim=n1 length=1ms
-            and when applied>=30 after=7ms PowerCut; and when started Kill victim=that"""
+        text = """config lying_disks=yes; workload writer
+            at 1s Freeze victim=n1 length=1ms
+            and when applied>=30 after=7ms PowerCut
+            and when started Kill victim=that"""
         output = self.scenario(text, "--shrink", code=14)
         self.assertRegex(output, r"(?m)^when applied>=30 .*PowerCut")
         self.assertNotRegex(output, r"(?m)^(at|and) ")
@@ -332,7 +337,8 @@ class WaitTest(SimulateCase):
         self.scenario(text + "lose; expect never received=TimeoutNow", "--strict")
 
     def test_random_faults_have_the_listed_kinds_and_vary(self):
-        text = "random Kill, clock except=WildClock count=20; at 3s Clog from=n1 to=n2 length=1s"
+        text = """random Kill, clock except=WildClock count=20
+            at 3s Clog from=n1 to=n2 length=1s"""
         plans = set()
         for seed in 1, 2:
             flags = f"--seed={seed}", "--strict", "--scenario_out=drawn"

@@ -247,7 +247,8 @@ class Nodes:
         elif probe.result.ids.cluster == self.cluster.named:
             self.effects.append(Send(exchange))
         else:
-            exchange.on_failure(Unavailable(not_named(probe.result, self.cluster.named)))
+            why = not_named(probe.result, self.cluster.named)
+            exchange.on_failure(Unavailable(why))
 
     def _monitor(self, node: int) -> Steps[None]:
         """Probes a node with long polls or actor calls, which hide a freeze."""

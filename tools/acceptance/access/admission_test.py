@@ -121,8 +121,10 @@ class AdmissionTest(unittest.TestCase):
             run = self.check(client_tls=self.tls)
             self.assertEqual((run.returncode, "crl.pem" in run.stderr), (2, True))
         self.replace("crl.pem", lists)
-        self.start(client_tls=self.tls)
         for name, text in (("crl.pem", ""), ("ca.crt", ""), ("crl.pem", corrupt[1])):
+            if "1" in self.cluster.nodes:  # A node does not repeat a recent warning.
+                self.cluster.end("1")
+            self.start(client_tls=self.tls)
             complete = (self.tls / name).read_text()
             self.replace(name, text)
             self.assertIn(f"{self.tls}/{name}: ", self.reload("previous TLS files"))

@@ -124,6 +124,9 @@ ROUTES: dict[str, dict[str, Need]] = {
         "sessions/$NAME?process=1": OWNER,
         "sessions/$FOREIGN": CLUSTER,
     },
+    "GET /v1/calls/{registry_name}/{key_path}": {
+        "calls/$ACTORS/a/k?method=m&output=stream": SEND
+    },
     "POST /v1/calls/{registry_name}/{key_path}": {"calls/counters/visits": CALL},
     "GET /v1/messages/{registry_name}": {"messages/$R?failing": WRITE_ALL},
     "GET /v1/messages/{registry_name}/{key_path}": {"messages/$R/a/k": WRITE_KEY},

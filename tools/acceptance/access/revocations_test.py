@@ -284,9 +284,9 @@ class RevocationsTest(unittest.TestCase):
         self.assertIn("has disappeared", warn.call_args.args[0])
 
     def test_an_older_copy_of_a_trusted_ca_counts_for_the_own_expiry(self):
-        words = ("-in", f"{self.middle.path}.crt", *self.root.signer(), "-days", "1")
+        words = ("-key", f"{self.middle.path}.key", "-subj", "/CN=middle", "-days", "1")
         chain = self.verifier / "tls.crt"
-        older = Authority.openssl("x509", *words)
+        older = Authority.openssl("req", "-x509", *words, *self.root.signer())
         chain.write_text(chain.read_text().replace(self.middle.pem, older))
         (self.verifier / "ca.crt").write_text(self.root.pem + self.middle.pem)
         self.assertLessEqual(self.own_expiry(), time.time() + 86400)

@@ -401,8 +401,9 @@ class Guard {
       Tell(news_, GuardReport::Kind::kEnded, status);
     }
     // Processes that the command left behind continue without registryctl.
-    if (child_ == 0 && !name_is_gone_ && !first_process_ && !result_)
+    if (child_ == 0 && !name_is_gone_ && !first_process_ && !result_) {
       Return({});
+    }
     return true;
   }
 

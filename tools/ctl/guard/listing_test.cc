@@ -21,7 +21,8 @@ std::string Play(const std::string& events, bool registered = false) {
         : event == 'e'               ? listing.End()
                                      : listing.OnLookedUp(event == 'm');
     // None, add, look up, delete.
-    actions += (step.news.empty() ? ".ald" : "!ALD")[int(step.action)];
+    actions +=
+        (step.news.empty() ? ".ald" : "!ALD")[static_cast<int>(step.action)];
   }
   return actions;
 }
