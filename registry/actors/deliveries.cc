@@ -138,10 +138,7 @@ void Deliveries::Settle(HostedType* type, const Context& context) {
     return AskForVersion(&env);
   }
   intake.asked_ahead = intake.threads.quick();
-  // A small offer could consist of declined actors again, and hide all others.
-  const size_t room = RoomOf(intake, env.now);
-  intake.requests.Ask(
-      *type, intake.declined && room > 0 ? kTakenActorsMax : room, &env);
+  intake.requests.Ask(*type, RoomOf(intake, env.now), &env);
 }
 
 std::vector<ActivationId> Deliveries::OnDue(
@@ -154,10 +151,9 @@ std::vector<ActivationId> Deliveries::OnDue(
   std::vector<ActivationId> leaving;
   bool useful = false;
   TakeMessages take{type->settings.type};
-  const size_t room = std::exchange(intake.declined, false) ||
-                              (intake.asked_ahead && !intake.threads.quick())
-                          ? RoomOf(intake, env.now)
-                          : kTakenActorsMax;
+  const bool too_many = intake.requests.asked_for_all() ||
+                        (intake.asked_ahead && !intake.threads.quick());
+  const size_t room = too_many ? RoomOf(intake, env.now) : kTakenActorsMax;
   for (DueActor& due : *offer) {
     if (take.actors.size() == kTakenActorsMax) break;
     const bool advised = due.advice != DueActor::Advice::kTake;
@@ -211,7 +207,7 @@ ActivationId Deliveries::PrepareTaking(const HostedType& type,
     activations.ReleaseOrphan(due.holder, &context.env);
     return {};
   } else if (type.condition.DeclinesMessagesOf(due.key, context.env.now)) {
-    intakes_.at(host).declined = true;
+    intakes_.at(host).requests.NoteDeclined();
     return {};
   } else if (keys.size() >= type.settings.max_active && !make_room()) {
     intakes_.at(host).requests.NoteFull();

@@ -112,7 +112,6 @@ class Deliveries {
     raft::Time check_at = raft::Time::Never();
     bool blocked = false;      // its threads were, at the last check
     bool asked_ahead = false;  // its last request counted on quick handlers
-    bool declined = false;     // an actor of the last offer
   };
   enum class Stage : uint8_t {
     kTaking,

@@ -25,12 +25,16 @@ class WorkRequests {
   std::vector<DueActor>* OnDue(HostedType* type, CallResult* result, Env* env);
   // The host had no room for an actor of the offer.
   void NoteFull() { own_only_ = true; }
+  // The host has left an actor of the offer to another host.
+  void NoteDeclined() { declined_ = true; }
   void NoteUselessOffer(raft::Time now);
   void Take(const HostedType& type, TakeMessages take, Env* env);
   void OnTaken(HostedType* type, const CallResult& result, Env* env);
   void PauseForVersion(raft::Time now);
 
   bool polled() const { return polled_; }  // the last request had no room
+  // The last request was for a whole offer, whatever the room.
+  bool asked_for_all() const { return asked_for_all_; }
   bool cluster_full() const { return cluster_full_; }
   // From one request for work until the deliveries of the next one are read.
   raft::Duration fetch_time() const {
@@ -47,6 +51,8 @@ class WorkRequests {
   bool asking_ = false;
   bool own_only_ = false;
   bool polled_ = false;
+  bool declined_ = false;
+  bool asked_for_all_ = false;
   bool answered_ = false;  // its last request, with a usable time
   bool cluster_full_ = false;
   bool one_host_ = false;

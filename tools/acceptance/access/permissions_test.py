@@ -22,6 +22,7 @@ from cluster import TIMEOUT, Cluster, until
 
 WRONG_SECRET = "rr_" + "0" * 48
 INVALID, DENIED = 12, 16  # registry/protocol/error.h
+SAME_ORIGIN = {"Sec-Fetch-Site": "same-origin"}  # for a stream without a secret
 NODE_LEASE_US = 10**7
 NUMBERS = itertools.count(1)
 
@@ -102,7 +103,7 @@ class PermissionsTest(unittest.TestCase):
                 method,
                 target if target.startswith("/") else f"/v1/{target}",
                 "new" if has_body else None,
-                {"Authorization": f"Bearer {secret}"} if secret else {},
+                {"Authorization": f"Bearer {secret}"} if secret else SAME_ORIGIN,
             )
             with link.getresponse() as response:
                 return response.status
