@@ -40,6 +40,7 @@ ADMIN_ALL = Need("admin:$R", ("write:*", "admin:$R:m,admin:elsewhere"))
 DROP = Need("admin:$EMPTY", ("write:*", "admin:$EMPTY:a/,admin:elsewhere"))
 CLUSTER = Need("cluster", ("admin:*",))
 SEND = Need("call:$ACTORS:a/", ("read:*", "admin:$ACTORS:b/,admin:elsewhere"))
+SUBSCRIBE = Need("call:$ACTORS:a/,call:$ACTORS.hosts", SEND.too_few)
 SAVE_AND_SEND = Need(
     "write:$R:a/,call:$ACTORS:a/", ("call:*", "admin:$R:b/,admin:$ACTORS")
 )
@@ -125,7 +126,7 @@ ROUTES: dict[str, dict[str, Need]] = {
         "sessions/$FOREIGN": CLUSTER,
     },
     "GET /v1/calls/{registry_name}/{key_path}": {
-        "calls/$ACTORS/a/k?method=m&output=stream": SEND
+        "calls/$ACTORS/a/k?method=m&output=stream": SUBSCRIBE
     },
     "POST /v1/calls/{registry_name}/{key_path}": {"calls/counters/visits": CALL},
     "GET /v1/messages/{registry_name}": {"messages/$R?failing": WRITE_ALL},
