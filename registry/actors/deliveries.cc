@@ -151,7 +151,7 @@ std::vector<ActivationId> Deliveries::OnDue(
   std::vector<ActivationId> leaving;
   bool useful = false;
   TakeMessages take{type->settings.type};
-  const bool too_many = intake.requests.asked_for_all() ||
+  const bool too_many = intake.requests.asked_for_more() ||
                         (intake.asked_ahead && !intake.threads.quick());
   const size_t room = too_many ? RoomOf(intake, env.now) : kTakenActorsMax;
   for (DueActor& due : *offer) {

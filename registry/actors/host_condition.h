@@ -74,6 +74,7 @@ class HostCondition {
   // `busy`, it may take them itself later.
   void DeclineForMessages(const std::string& key, bool busy, raft::Time now);
   bool DeclinesMessagesOf(const std::string& key, raft::Time now) const;
+  size_t declined_keys() const { return declined_.size(); }
   // Leaves a key whose start has failed after `took` to the other hosts.
   void DeclineBroken(const std::string& key, const std::string& why,
                      raft::Duration took, raft::Time now);

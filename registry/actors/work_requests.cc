@@ -61,9 +61,9 @@ void WorkRequests::Ask(const HostedType& type, size_t room, Env* env) {
       return;
     }
   }
-  // A small offer could consist of declined actors again, and hide all others.
-  asked_for_all_ = std::exchange(declined_, false) && room > 0;
-  if (asked_for_all_) room = kTakenActorsMax;
+  // An offer that only fills the room could consist of declined actors again.
+  asked_for_more_ = std::exchange(declined_, false) && room > 0;
+  if (asked_for_more_) room += type.condition.declined_keys();
   const bool own_only =
       std::exchange(own_only_, false) || threads != Threads::kFree;
   DueActors due{

@@ -33,8 +33,8 @@ class WorkRequests {
   void PauseForVersion(raft::Time now);
 
   bool polled() const { return polled_; }  // the last request had no room
-  // The last request was for a whole offer, whatever the room.
-  bool asked_for_all() const { return asked_for_all_; }
+  // The last request was for more actors than the host has room for.
+  bool asked_for_more() const { return asked_for_more_; }
   bool cluster_full() const { return cluster_full_; }
   // From one request for work until the deliveries of the next one are read.
   raft::Duration fetch_time() const {
@@ -52,7 +52,7 @@ class WorkRequests {
   bool own_only_ = false;
   bool polled_ = false;
   bool declined_ = false;
-  bool asked_for_all_ = false;
+  bool asked_for_more_ = false;
   bool answered_ = false;  // its last request, with a usable time
   bool cluster_full_ = false;
   bool one_host_ = false;
