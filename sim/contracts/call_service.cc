@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "registry/actors/activations.h"
 #include "registry/actors/actor_environment.h"
 #include "registry/actors/batch_execution.h"
 
@@ -47,6 +48,18 @@ bool CallService::IsJudged(const Call& call) const {
   return !call.excused && calm_->Covers(call.began, Calm::kProgramsSettleUs);
 }
 
+// An actor that all hosts have refused does not move again at once. The caller
+// may not have known of a host that had only just started.
+bool CallService::StaysOnOldHost(const Call& call) const {
+  const Instant refused_at = hosts_->RefusedAt(call.key);
+  return refused_at != Instant() && call.method.has_value() &&
+         call.began - refused_at < registry::kFirstRequestWait.value() &&
+         std::ranges::none_of(hosts_->hosts(), [&](const auto& one) {
+           return one.second.Serves(call.registry, *call.method) &&
+                  refused_at - one.second.changed_at > kSecond / 10;
+         });
+}
+
 bool CallService::HasFailed(const Call& call,
                             const registry::MessageDone& done) const {
   // An HTTP client may repeat a call after it has let its session expire.
@@ -66,6 +79,7 @@ bool CallService::HasFailed(const Call& call,
     case registry::Error::kInvalid:
       // Only a durable actor moves to a host that has the method.
       return done.text.starts_with(registry::kNoSuchMethod) &&
+             !StaysOnOldHost(call) &&
              std::ranges::all_of(hosts_->hosts(), [&call](const auto& one) {
                const HostTable::Host& host = one.second;
                return host.settings.type != call.registry ||

@@ -51,6 +51,7 @@ class CallService {
     Instant at;
   };
 
+  bool StaysOnOldHost(const Call& call) const;
   bool HasFailed(const Call& call, const registry::MessageDone& done) const;
   bool IsJudged(const Call& call) const;
   // Returns a host that could serve the call, or nullptr.

@@ -41,14 +41,25 @@ bool HostTable::OnStep(Process process, const registry::ActorsOptions& options,
     if (const auto* batch = std::get_if<registry::RunBatch>(&effect)) {
       Host& host = hosts_.at({process, batch->host});
       Batch& added = host.batches[batch->activation] = {batch->key, {}};
-      ++types_[host.settings.type].actors[batch->key].batches;
+      Actor& actor = types_[host.settings.type].actors[batch->key];
+      ++actor.batches;
+      if (batch->first) {
+        const Instant refused_at = RefusedAt(batch->key);
+        actor.last_resort =
+            refused_at != Instant() && calm_->now() - refused_at < kSecond;
+      }
       for (const registry::ActorRequest& request : batch->requests) {
         added.methods.push_back(request.method);
       }
+    } else if (const auto* stop = std::get_if<registry::RunStop>(&effect);
+               stop != nullptr && hosts_.contains({process, stop->host})) {
+      const Host& host = hosts_.at({process, stop->host});
+      types_[host.settings.type].actors[stop->key].last_resort &= stop->reload;
     } else if (const auto* changed =
                    std::get_if<registry::ActorHostChanged>(&effect)) {
       Host& host = hosts_.at({process, changed->host});
       host.accepts = changed->state == registry::ActorHostState::kAccepting;
+      host.changed_at = calm_->now();
       stopped |= !host.accepts;
       if (changed->state == registry::ActorHostState::kDrained &&
           host.batches.empty()) {

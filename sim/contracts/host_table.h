@@ -28,7 +28,8 @@ class HostTable {
     // With tiny batches, each read may wait this long for its confirmation.
     int64_t read_delay_us = 0;
     bool accepts = false;
-    bool has_room = true;  // it has fewer than `max_active` actors
+    Instant changed_at = {};  // of `accepts`
+    bool has_room = true;     // it has fewer than `max_active` actors
     std::map<registry::ActivationId, Batch> batches = {};  // outstanding
 
     // Whether it could take an actor of the type, and run the method.
@@ -60,6 +61,11 @@ class HostTable {
     const auto found = refused_at_.find(key);
     return found == refused_at_.end() ? Instant() : found->second;
   }
+  // Whether its current activation began after such a refusal.
+  bool IsOnLastResort(const std::string& type, const std::string& key) const {
+    const Actor* const actor = Find(type, key);
+    return actor != nullptr && actor->last_resort;
+  }
   // When a handler of the actor last threw.
   Instant ThrewAt(const std::string& type, const std::string& key) const {
     const Actor* const actor = Find(type, key);
@@ -72,6 +78,7 @@ class HostTable {
     Instant busy_at;
     Instant broken_at;
     Instant threw_at;
+    bool last_resort = false;
     std::map<std::string, int64_t> run_us;  // by method
   };
   struct Type {

@@ -78,10 +78,10 @@ void MessageWaits::Judge(const std::string& type, const std::string& key,
   // A host that takes no messages keeps an actor that all hosts have refused.
   // The leader takes the actor away only after its advice was ignored.
   const Instant refused_at = hosts_->RefusedAt(key);
-  const int64_t backoff_us =
-      refused_at != Instant() && now - refused_at < 3 * kIgnoredAdviceUs
-          ? kIgnoredAdviceUs
-          : 0;
+  const bool kept =
+      hosts_->IsOnLastResort(type, key) ||
+      (refused_at != Instant() && now - refused_at < 3 * kIgnoredAdviceUs);
+  const int64_t backoff_us = kept ? kIgnoredAdviceUs : 0;
   if (now - since > calm_->longest_wait_us() + backoff_us) {
     violations_->Add(
         Violation::Kind::kLiveness, "messages_do_not_wait",

@@ -99,7 +99,8 @@ class RevocationsTest(unittest.TestCase):
     def own_expiry(self):
         metric = "certificate_expiry_timestamp_seconds"
         metric += '{listener="client",file="tls.crt"}'
-        return self.serve(self.verifier).metrics("1")[metric]
+        cluster = self.serve(self.verifier)
+        return until(lambda: cluster.metrics("1").get(metric))
 
     def cases(self):
         """Each has the file, whether it revokes the subject, and the warning."""
@@ -313,7 +314,7 @@ class RevocationsTest(unittest.TestCase):
         cluster = self.serve(self.verifier)
         metric = "certificate_%s_timestamp_seconds"
         metric += '{listener="client",file="ca.crt"}'
-        before = cluster.metrics("1")[metric % "expiry"]
+        before = until(lambda: cluster.metrics("1").get(metric % "expiry"))
         client = spare.issue("program")
         (client / "ca.crt").write_text(self.root.pem)
         cluster.ctl(f"--tls={client}", "registries")
