@@ -162,13 +162,9 @@ void ActorCalls::Pump(RouteId id, Env* env) {
              links_.Attach(route->at.address, id, env)) {
     route->activation = ++last_number_;
     attempts_.emplace(route->activation, Attempt{id});
-    // For a retry, a full host with library 1.5 stops even a watched actor. Two
-    // watched actors would then displace each other forever.
-    const bool full = route->full.contains(route->at.process);
-    const bool insists = polls() ? !full : full || route->full.empty();
     ActorHeader header{.activate = route->key,
                        .method = calls_.at(*route->waiting.begin()).method,
-                       .retry = route->all_hosts_refused && insists,
+                       .retry = route->all_hosts_refused && Insists(*route),
                        .founding = env->sessions.founding};
     // Asking all hosts of a large fleet could outlast the poll.
     const bool no_room = route->all_hosts_refused || route->full.size() >= 3;

@@ -257,6 +257,8 @@ class ActorCalls {
   void OnRenewed(RouteId id, const CallResult& result, Env* env);
   const ListedHost* NextHost(const Route& route, const HostList& hosts,
                              Env* env);
+  // Whether the next attempt overrides the host's earlier refusal.
+  bool Insists(const Route& route) const;
   void OnNoHost(RouteId id, Route* route, const HostList& hosts, Env* env);
   void OnNoAddress(RouteId id, Route* route, Env* env);
   // Returns whether a poll has become guarded.

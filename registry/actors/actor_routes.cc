@@ -438,6 +438,19 @@ const ListedHost* ActorCalls::NextHost(const Route& route,
   return best != nullptr ? best : BestHost(hosts, route.key, untried);
 }
 
+// A full host with library 1.5 stops even a watched actor for a retry, so two
+// of those would displace each other forever. A call prefers a full host to one
+// that has declined, but only if the full host has the method.
+bool ActorCalls::Insists(const Route& route) const {
+  const bool full = route.full.contains(route.at.process);
+  if (polls() || full) return polls() != full;
+  const std::string& method = calls_.at(*route.waiting.begin()).method;
+  const HostList& hosts = types_.at(route.type).list.hosts();
+  return std::ranges::none_of(hosts, [&](const ListedHost& host) {
+    return route.full.contains(host.process) && !host.Lacks(method);
+  });
+}
+
 void ActorCalls::OnNoHost(RouteId id, Route* route, const HostList& hosts,
                           Env* env) {
   route->all_hosts_refused = !route->tried.empty();
