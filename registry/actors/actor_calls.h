@@ -257,7 +257,9 @@ class ActorCalls {
   void OnRenewed(RouteId id, const CallResult& result, Env* env);
   const ListedHost* NextHost(const Route& route, const HostList& hosts,
                              Env* env);
-  // Whether the next attempt overrides the host's earlier refusal.
+  // Whether the next attempt overrides the host's earlier refusal. A call
+  // prefers a full host to one that has declined, unless only the latter has
+  // the method.
   bool Insists(const Route& route) const;
   void OnNoHost(RouteId id, Route* route, const HostList& hosts, Env* env);
   void OnNoAddress(RouteId id, Route* route, Env* env);

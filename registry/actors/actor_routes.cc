@@ -439,16 +439,16 @@ const ListedHost* ActorCalls::NextHost(const Route& route,
 }
 
 // A full host with library 1.5 stops even a watched actor for a retry, so two
-// of those would displace each other forever. A call prefers a full host to one
-// that has declined, but only if the full host has the method.
+// of those would displace each other forever.
 bool ActorCalls::Insists(const Route& route) const {
   const bool full = route.full.contains(route.at.process);
   if (polls() || full) return polls() != full;
   const std::string& method = calls_.at(*route.waiting.begin()).method;
   const HostList& hosts = types_.at(route.type).list.hosts();
-  return std::ranges::none_of(hosts, [&](const ListedHost& host) {
-    return route.full.contains(host.process) && !host.Lacks(method);
-  });
+  return route.full.empty() || std::ranges::none_of(hosts, [&](auto& host) {
+           return host.Lacks(method) ? host.process == route.at.process
+                                     : route.full.contains(host.process);
+         });
 }
 
 void ActorCalls::OnNoHost(RouteId id, Route* route, const HostList& hosts,

@@ -41,20 +41,20 @@ bool HostTable::OnStep(Process process, const registry::ActorsOptions& options,
     if (const auto* batch = std::get_if<registry::RunBatch>(&effect)) {
       Host& host = hosts_.at({process, batch->host});
       Batch& added = host.batches[batch->activation] = {batch->key, {}};
-      Actor& actor = types_[host.settings.type].actors[batch->key];
-      ++actor.batches;
-      if (batch->first) {
-        const Instant refused_at = RefusedAt(batch->key);
-        actor.last_resort =
-            refused_at != Instant() && calm_->now() - refused_at < kSecond;
+      ++types_[host.settings.type].actors[batch->key].batches;
+      if (batch->first && host.settings.delivery_threads == 0 &&
+          refused_at_.contains(batch->key) &&
+          calm_->now() - RefusedAt(batch->key) < kSecond) {
+        host.last_resorts[batch->key] = batch->activation;
       }
       for (const registry::ActorRequest& request : batch->requests) {
         added.methods.push_back(request.method);
       }
     } else if (const auto* stop = std::get_if<registry::RunStop>(&effect);
                stop != nullptr && hosts_.contains({process, stop->host})) {
-      const Host& host = hosts_.at({process, stop->host});
-      types_[host.settings.type].actors[stop->key].last_resort &= stop->reload;
+      std::erase_if(
+          hosts_.at({process, stop->host}).last_resorts,
+          [stop](const auto& one) { return one.second == stop->activation; });
     } else if (const auto* changed =
                    std::get_if<registry::ActorHostChanged>(&effect)) {
       Host& host = hosts_.at({process, changed->host});
@@ -154,6 +154,14 @@ Instant HostTable::BusyAt(const std::string& type,
     return {};
   }
   return actor->batches > 0 ? calm_->now() : actor->busy_at;
+}
+
+bool HostTable::IsOnLastResort(const std::string& type,
+                               const std::string& key) const {
+  return std::ranges::any_of(hosts_, [&](const auto& one) {
+    return one.second.settings.type == type &&
+           one.second.last_resorts.contains(key);
+  });
 }
 
 Instant HostTable::BrokenAt(const std::string& type,

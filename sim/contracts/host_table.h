@@ -31,6 +31,7 @@ class HostTable {
     Instant changed_at = {};  // of `accepts`
     bool has_room = true;     // it has fewer than `max_active` actors
     std::map<registry::ActivationId, Batch> batches = {};  // outstanding
+    std::map<std::string, registry::ActivationId> last_resorts = {};  // by key
 
     // Whether it could take an actor of the type, and run the method.
     bool Serves(const std::string& type, const std::string& method) const;
@@ -61,11 +62,8 @@ class HostTable {
     const auto found = refused_at_.find(key);
     return found == refused_at_.end() ? Instant() : found->second;
   }
-  // Whether its current activation began after such a refusal.
-  bool IsOnLastResort(const std::string& type, const std::string& key) const {
-    const Actor* const actor = Find(type, key);
-    return actor != nullptr && actor->last_resort;
-  }
+  // Whether such a refusal has put it on a host that takes no messages.
+  bool IsOnLastResort(const std::string& type, const std::string& key) const;
   // When a handler of the actor last threw.
   Instant ThrewAt(const std::string& type, const std::string& key) const {
     const Actor* const actor = Find(type, key);
@@ -78,7 +76,6 @@ class HostTable {
     Instant busy_at;
     Instant broken_at;
     Instant threw_at;
-    bool last_resort = false;
     std::map<std::string, int64_t> run_us;  // by method
   };
   struct Type {
