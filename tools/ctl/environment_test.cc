@@ -49,6 +49,17 @@ TEST_F(ProcessEnvironmentTest, AnUnkillableProcessIsNamed) {
               HasSubstr("could not stop process " + process));
   EXPECT_EQ(child->Wait(), 123);
   kill(std::stoi(process), SIGKILL);
+
+  Run("registryctl create pool --kind=duplicate");
+  const Child instance = Start(
+      "exec " + powerless +
+      "registryctl run pool web v --check='sleep 0.5; kill -9 $PPID' -- " +
+      as_other + "sh -c 'echo begun $$; exec sleep 100' 2>&1");
+  const std::string server = Await(instance, "begun ");
+  EXPECT_THAT(Await(instance, "registryctl: the helper process"),
+              HasSubstr("could not stop process " + server));
+  EXPECT_EQ(instance->Wait(), 123);
+  kill(std::stoi(server), SIGKILL);
 }
 
 TEST_F(ProcessEnvironmentTest, ACommandEndsWithItsLockWithoutProc) {

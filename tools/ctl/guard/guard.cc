@@ -47,6 +47,8 @@ constexpr raft::Duration kAsk = Millis(1'000);
 // This variable lists the names held for a command and its enclosing commands,
 // as CLUSTER:SESSION:PROCESS, separated by spaces.
 constexpr char kHeldVariable[] = "RAREGISTRY_HELD";
+constexpr char kUnchecked[] =
+    "the helper process that ran the check was killed";
 
 // The process that holds the name.
 class Guard {
@@ -428,8 +430,7 @@ class Guard {
     const bool unchecked = instance_.has_value() && instance_->unchecked();
     if (unchecked) {
       result_ = {kNameLost,
-                 "the helper process that ran the check was killed, so the "
-                 "command was stopped too"};
+                 std::string(kUnchecked) + ", so the command was stopped too"};
     }
     const bool abandoned = unchecked || (child_ != 0 && ParentHasGone());
     // When the first process of a container exits, the kernel kills all others.
@@ -455,16 +456,19 @@ class Guard {
     // a busy machine may need a moment to remove them.
     if (left.empty() && now - kill_at_ < kPatience) return;
     kill_again_at_ = now + kAsk;
-    if (!name_is_gone_ || returned_) return;
+    if (returned_) return;
+    // The kernel ends the rest when the first process of a container exits.
+    if (!name_is_gone_ && !result_.has_value()) return Return({});
     if (left.empty()) left = descendants_.Find(child_);
-    std::string text = WhyLost() + ", but registryctl could not stop ";
+    std::string text = name_is_gone_ ? WhyLost() : kUnchecked;
+    text += ", but registryctl could not stop ";
     text +=
         left.empty() ? "processes that are not visible in /proc" : "process";
     for (const pid_t process : left) text += " " + std::to_string(process);
-    Return(
-        {kNameLost,
-         text +
-             "; the command may now overlap with the next holder's command"});
+    if (name_is_gone_) {
+      text += "; the command may now overlap with the next holder's command";
+    }
+    Return({kNameLost, text});
   }
 
   // Stores a process ID in the value, so that `list locks` shows which process
