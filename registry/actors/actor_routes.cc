@@ -441,14 +441,14 @@ const ListedHost* ActorCalls::NextHost(const Route& route,
 // A full host with library 1.5 stops even a watched actor for a retry, so two
 // of those would displace each other forever.
 bool ActorCalls::Insists(const Route& route) const {
-  const bool full = route.full.contains(route.at.process);
-  if (polls() || full) return polls() != full;
+  const auto is_full = [&](auto& h) { return route.full.contains(h.process); };
+  if (polls() || is_full(route.at)) return polls() != is_full(route.at);
   const std::string& method = calls_.at(*route.waiting.begin()).method;
   const HostList& hosts = types_.at(route.type).list.hosts();
-  return route.full.empty() || std::ranges::none_of(hosts, [&](auto& host) {
-           return host.Lacks(method) ? host.process == route.at.process
-                                     : route.full.contains(host.process);
-         });
+  if (std::ranges::none_of(hosts, is_full)) return true;
+  return std::ranges::none_of(hosts, [&](const ListedHost& h) {
+    return h.Lacks(method) ? h.process == route.at.process : is_full(h);
+  });
 }
 
 void ActorCalls::OnNoHost(RouteId id, Route* route, const HostList& hosts,

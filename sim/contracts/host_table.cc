@@ -42,6 +42,9 @@ bool HostTable::OnStep(Process process, const registry::ActorsOptions& options,
       Host& host = hosts_.at({process, batch->host});
       Batch& added = host.batches[batch->activation] = {batch->key, {}};
       ++types_[host.settings.type].actors[batch->key].batches;
+      if (batch->first) {
+        EndLastResort(host.settings.type, batch->key);
+      }
       if (batch->first && host.settings.delivery_threads == 0 &&
           refused_at_.contains(batch->key) &&
           calm_->now() - RefusedAt(batch->key) < kSecond) {
@@ -68,6 +71,15 @@ bool HostTable::OnStep(Process process, const registry::ActorsOptions& options,
     }
   }
   return stopped;
+}
+
+// An activation whose first batch was recalled ends without a RunStop.
+void HostTable::EndLastResort(const std::string& type, const std::string& key) {
+  for (auto& [id, host] : hosts_) {
+    if (host.settings.type == type) {
+      host.last_resorts.erase(key);
+    }
+  }
 }
 
 void HostTable::OnHandlersSeen(Host* host, const registry::HandlersSeen& seen,

@@ -83,6 +83,7 @@ class HostTable {
     std::map<std::string, int64_t> run_us;  // a moving average for each method
   };
 
+  void EndLastResort(const std::string& type, const std::string& key);
   void OnHandlersSeen(Host* host, const registry::HandlersSeen& seen,
                       raft::Time now);
   void OnBatchRun(Host* host, const registry::BatchRun& run);
