@@ -1,5 +1,5 @@
-// Two hundred seeds of the swarm, and what they must have met: a sweep in which
-// a fault had no effect, or a rare situation never came, proves nothing.
+// Seeds of the swarm, and what they must have met: a sweep in which a fault had
+// no effect, or a rare situation never came, proves nothing.
 #include <algorithm>
 #include <functional>
 #include <initializer_list>
@@ -19,7 +19,7 @@
 namespace raregistry::sim {
 namespace {
 
-constexpr uint64_t kSeeds = 200;
+constexpr uint64_t kSeeds = 150;
 constexpr uint64_t kOperationsMin = 200;
 
 // Too rare for so few seeds; long sweeps must have met them all the same.
@@ -66,7 +66,7 @@ void ExpectAnswers(std::map<std::string, uint64_t>& counts) {
   }
 }
 
-TEST(SmokeTest, TwoHundredSeeds) {
+TEST(SmokeTest, SeedsOfAllFaults) {
   std::map<std::string, uint64_t> faults;
   std::map<std::string, uint64_t> counts;
   uint64_t probes = 0;

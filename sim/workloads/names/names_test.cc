@@ -213,10 +213,9 @@ TEST(ActorsTest, AScenarioFileRepeatsTheRun) {
   EXPECT_EQ(Simulate(file->scenario).digest, Simulate(scenario).digest);
 }
 
+// The seeds of `all` draw the faults of the narrower profiles, and aim them.
 INSTANTIATE_TEST_SUITE_P(Profiles, NamesTest,
-                         testing::Values(Profile::kHealthy, Profile::kAll,
-                                         Profile::kNet, Profile::kClock,
-                                         Profile::kProcess),
+                         testing::Values(Profile::kHealthy, Profile::kAll),
                          [](const auto& info) {
                            return std::string(ToString(info.param));
                          });
