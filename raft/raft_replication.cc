@@ -304,7 +304,14 @@ void Raft::TickLeader() {
     }
     for (Peer& peer : peers_) {
       SendHeartbeat(&peer);
-      peer.follower.progress.AskAgain();
+      Progress& progress = peer.follower.progress;
+      progress.AskAgain();
+      // A follower that withholds its acknowledgments to save memory has a
+      // reserve for a membership change, but must first get to see the change.
+      if (behavior().limits_log_memory() && Answers(peer.follower) &&
+          progress.next() > commit_ && progress.next() <= members_index()) {
+        progress.MakeRoom();
+      }
     }
     leadership_.transfer.ordered = false;  // what was lost is said again
   }

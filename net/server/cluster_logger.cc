@@ -140,6 +140,12 @@ void ClusterLogger::LookAtLoad(const registry::Node& node, raft::Time begun,
         "abandoned a snapshot because writes were waiting for it; the node "
         "will try again. Check the disk, or give this node more memory");
   }
+  if (node.WaitsForMemory() && IsWarningDue(now, &tell_log_memory_at_)) {
+    options_->log.Warn(
+        "delaying acknowledgments to stay within the memory limit, because "
+        "writes arrive faster than this node takes snapshots; give it more CPU "
+        "time, a faster disk or more memory");
+  }
 }
 
 void ClusterLogger::LookAtHealth(const registry::Node& node, raft::Time now) {

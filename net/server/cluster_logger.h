@@ -88,6 +88,7 @@ class ClusterLogger {
   raft::Time tell_forwarding_at_;
   raft::Time tell_watches_at_;
   raft::Time tell_http_memory_at_;
+  raft::Time tell_log_memory_at_;
   raft::Time count_connections_at_;
   LongTurns long_turns_;
   uint64_t watches_refused_ = 0;

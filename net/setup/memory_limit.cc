@@ -12,6 +12,8 @@
 namespace raregistry::net {
 namespace {
 
+using registry::kLogShare;
+
 // The memory that the process needs without names, clients or a Raft log.
 constexpr uint64_t kProcessBytes = 16 << 20;
 constexpr uint64_t kSnapshotBytesMin = 1 << 20;
@@ -19,10 +21,6 @@ constexpr uint64_t kHistoryBytesMin = 1 << 20;
 constexpr uint64_t kHttpShareMin = 8 << 20;
 // The least in which DivideSpareMemory fits the buffers of a leader of five.
 constexpr uint64_t kBufferBytesMin = 36 << 20;
-// The size of the in-memory Raft log, in multiples of Limits::snapshot_bytes.
-// The next snapshot starts after at most twice that size, and the entries of
-// the previous snapshot stay in memory until then.
-constexpr uint64_t kLogShare = 4;
 
 // The number in the first line of a file. Returns UINT64_MAX if the file is
 // missing, or if the line is not a number, such as "max".

@@ -141,6 +141,11 @@ class Behavior {
   bool repeats_vote_requests() const { return release_ >= Release::k1_8; }
   // An offer to a host that runs no messages counts as advice to hand over.
   bool urges_hosts_without_threads() const { return release_ >= Release::k1_8; }
+  // Every node limits the memory of its Raft log. For that, a follower
+  // withholds acknowledgments, and a leader delays all commands and hands over.
+  // A leader also sends a membership change past a full window, and marks no
+  // session while its commit index stands still.
+  bool limits_log_memory() const { return release_ >= Release::k1_8; }
 
  private:
   Release release_ = kCurrentRelease;

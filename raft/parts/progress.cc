@@ -21,6 +21,10 @@ void InflightWindow::FreeThrough(Index match) {
   }
 }
 
+void InflightWindow::MakeRoom() {
+  while (full()) FreeThrough(ring_[first_].last);
+}
+
 void InflightWindow::Clear() {
   first_ = 0;
   count_ = 0;

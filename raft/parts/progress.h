@@ -29,6 +29,8 @@ class InflightWindow {
   // Requires !full() and `last` above every one added since Clear.
   void Add(Index last, size_t bytes);
   void FreeThrough(Index match);
+  // Forgets the oldest appends, until one more may be sent.
+  void MakeRoom();
   void Clear();
 
   template <typename F>
@@ -118,6 +120,8 @@ class Progress {
   // heartbeat is due, for a repair may get lost too; and when one is answered,
   // for a leader whose clock stands still sends heartbeats for reads alone.
   void AskAgain();
+  // Allows one more append, as if the oldest ones had been acknowledged.
+  void MakeRoom() { window_.MakeRoom(); }
   // The connection closed, the window's content is lost perhaps. No entries are
   // sent until the follower says where it stands.
   void ConnectionClosed();

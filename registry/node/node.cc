@@ -155,7 +155,10 @@ void Node::Handle(raft::Output* output, Effects* effects) {
           [&](raft::Persist& persist) {
             effects->emplace_back(std::move(persist));
           },
-          [&](raft::Send& send) { effects->emplace_back(std::move(send)); },
+          [&](raft::Send& send) {
+            if (Withholds(send.message)) return;
+            effects->emplace_back(std::move(send));
+          },
           [&](raft::Probe& probe) { effects->emplace_back(probe); },
           [&](raft::Halt& halt) { effects->emplace_back(halt); },
           [&](raft::Proposed& proposed) { OnProposed(proposed); },
@@ -179,6 +182,7 @@ void Node::Handle(raft::Output* output, Effects* effects) {
           },
           [&](raft::ReadSnapshot& read) { effects->emplace_back(read); },
           [&](raft::StoreSnapshot& store) {
+            if (log_memory_.BlocksReceiving(log_view())) return;
             FreeMemoryForSnapshot();
             effects->emplace_back(std::move(store));
           },
@@ -211,6 +215,10 @@ void Node::OnRoleMoved(Effects* effects) {
     acknowledged_.clear();
   }
   if (is_leader()) ++counters_.leaderships;
+  // Nodes whose logs are all full must not pass the leadership around.
+  hand_over_at_ =
+      led ? now_ + raft::Duration(100 * config_.raft.election.value())
+          : std::max(hand_over_at_, NextHandOver());
   mark_soon_ = true;
 }
 
@@ -282,6 +290,7 @@ void Node::OnFlush(Effects* effects) {
   ProposeNews();
   ProposeBatch(effects);
   RequestReadIndex(effects);
+  HandOverIfLogIsFull(effects);
   StepRaft(raft::Flush{.hold_commit = HasUnapplied()}, effects);
   while (auto next = backlog_.Take(state_, limits().batch_items, &budget_)) {
     Respond(next->first, next->second, effects);
@@ -386,6 +395,7 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
   add(counters::kNameReleaseLease, lease_only() ? 1 : 0);
   add(counters::kWatchesRefused, counters_.watches_refused);
   add(counters::kSnapshotsAbandoned, counters_.snapshots_abandoned);
+  add(counters::kWaitsForMemory, WaitsForMemory() ? 1 : 0);
   add(counters::kPermissionsPending,
       PermissionsAreOutdated(raft_, state_.applied(), accounts_seen_) ? 1 : 0);
   add(counters::kReceiptBytes, state_.records().receipt_bytes());

@@ -35,6 +35,7 @@
 #include "registry/node/ended_lives.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
+#include "registry/node/log_memory.h"
 #include "registry/node/lost_sessions.h"
 #include "registry/node/memory_limits.h"
 #include "registry/node/node_config.h"
@@ -124,7 +125,7 @@ class Node {
   // Node::Step does not check these limits; Intake queues the excess requests.
   bool TakesRequests() const { return budget_.Has(Job::kCommands); }
   bool HasRoomFor(size_t command_bytes) const {
-    if (state_.snapshotting() && OutrunsSnapshot(command_bytes)) return false;
+    if (snapshots_.taking() && OutrunsSnapshot(command_bytes)) return false;
     return legacy_scheduling() ||
            load_.HasRoom(command_bytes, budget_.share(), backlog_.output_full(),
                          backlog_.reserve_open(),
@@ -170,6 +171,9 @@ class Node {
   uint64_t reads_received() const { return counters_.reads; }
   uint64_t watches_refused() const { return counters_.watches_refused; }
   uint64_t snapshots_abandoned() const { return counters_.snapshots_abandoned; }
+  // Whether this follower slows its leader down, to save memory.
+  bool WaitsForMemory() const { return log_memory_.FollowerWaits(log_view()); }
+  uint64_t memory() const { return config_.memory; }
   const TurnWork& last_turn() const { return budget_.last_turn(); }
   StatusReply Status() const;
 
@@ -399,6 +403,16 @@ class Node {
   bool OutrunsSnapshot(size_t command_bytes) const;
   // Never() unless all new commands wait for the snapshot now.
   raft::Time SnapshotHoldEnd() const;
+  LogMemory::View log_view() const {
+    return {config_, raft_, state_, snapshots_, UnusedMemory()};
+  }
+  bool LogIsFull() const { return log_memory_.IsFull(log_view()); }
+  // The node then counts as short of disk space, which is the usual cause.
+  bool CannotFreeLog() const { return snapshots_.failed() && LogIsFull(); }
+  void ReportRoom(Effects* effects);
+  bool Withholds(const raft::Message& message) const;
+  raft::Time NextHandOver() const;
+  void HandOverIfLogIsFull(Effects* effects);
   void BeginSnapshotIfDue(Effects* effects);
   void OnSnapshotWritten(const SnapshotWritten& written, Effects* effects);
   void OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects);
@@ -469,6 +483,8 @@ class Node {
 
   uint64_t applied_in_turn_ = 0;  // entries, for LegacyFreeEnded
   SnapshotTaker snapshots_;
+  LogMemory log_memory_;
+  raft::Time hand_over_at_;  // the earliest attempt during this snapshot
   Backups backups_;
   std::shared_ptr<LoadedState> offered_;  // while raft_ is told of it
   CatchUpLog catch_up_log_{

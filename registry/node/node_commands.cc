@@ -70,9 +70,11 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
   };
   const bool accounts_pending =
       batch_changes_accounts_ || accounts_seen_ > state_.applied();
+  const Room room =
+      room_ == Room::kEnough && CannotFreeLog() ? Room::kShort : room_;
   const Admission::View view{config_, raft_,           state_,
                              access_, clock_,          load_,
-                             memory_, room_,           leases_.leading(),
+                             memory_, room,            leases_.leading(),
                              now_,    accounts_pending};
   Admission::Candidate candidate{connection, body.command};
   Command& command = candidate.command;

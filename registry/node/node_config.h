@@ -37,6 +37,10 @@ inline constexpr size_t kWatchersMax = 1 << 16;
 // more than a fraction of a second.
 inline constexpr uint64_t kSnapshotEveryBytes = 64 << 20;
 inline constexpr uint64_t kSnapshotSoonestBytes = 32 << 20;
+// The size of the in-memory Raft log, in multiples of Limits::snapshot_bytes.
+// The next snapshot starts after at most twice that size, and the entries of
+// the previous snapshot stay in memory until then.
+inline constexpr uint64_t kLogShare = 4;
 // Each sync of the Raft log takes at least this much disk space, however small
 // its entries are.
 inline constexpr uint64_t kSyncBytesMin = 4096;

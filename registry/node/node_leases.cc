@@ -53,6 +53,17 @@ void Node::ProposeNews() {
       if (leases_.EndNow(session)) news.closed.push_back(session);
     }
   }
+  // A marked session's keep-alives wait for a commit. While followers withhold
+  // their acknowledgments, one late keep-alive would therefore cost the lease.
+  if (behavior().limits_log_memory() && config_.memory > 0 &&
+      (!news.first.empty() || !news.further.empty()) &&
+      raft_.last_index() > raft_.commit() &&
+      now_ >= snapshots_.committed_at() + config_.raft.election) {
+    ++counters_.expiries_refused;
+    leases_.Refused({.first = std::exchange(news.first, {}),
+                     .further = std::exchange(news.further, {})},
+                    now_);
+  }
   InParts(news.back, [this](std::vector<SessionId> part) {
     ProposeOwn(MarkSessions{.eighths = 0, .sessions = std::move(part)});
   });

@@ -41,11 +41,15 @@ void Node::FreeMemoryForSnapshot() {
   if (state_.memory() + history().bytes() > limit / 2) FollowState();
 }
 
-void Node::OnRoomTried(const RoomTried& tried, Effects* effects) {
-  const Room before = std::exchange(room_, tried.room);
-  StepRaft(raft::DiskSpace{.low = room_ != Room::kEnough,
+void Node::ReportRoom(Effects* effects) {
+  StepRaft(raft::DiskSpace{.low = room_ != Room::kEnough || CannotFreeLog(),
                            .full = room_ == Room::kNone},
            effects);
+}
+
+void Node::OnRoomTried(const RoomTried& tried, Effects* effects) {
+  const Room before = std::exchange(room_, tried.room);
+  ReportRoom(effects);
   if (room_ == Room::kEnough) {
     early_ = {};
     if (before != room_) {

@@ -66,12 +66,43 @@ raft::Time Node::SnapshotHoldEnd() const {
 }
 
 // The Raft log stays in memory until the snapshot is finished, so large
-// commands wait for a snapshot that lags. They do not wait for a hung disk.
+// commands wait for a snapshot that lags. They wait for a hung disk only if the
+// log is full, and then small commands wait too.
 bool Node::OutrunsSnapshot(size_t command_bytes) const {
   if (SnapshotHoldEnd() != raft::Time::Never()) return true;
+  if (is_leader() && LogIsFull()) return true;
   return command_bytes > limits().snapshot_slice_bytes / 4 && is_leader() &&
+         state_.snapshotting() &&
          now_ < snapshots_.slice_begun_at() + config_.raft.election &&
          IsOutrun(limits(), snapshots_.Progress(limits()), UnusedMemory());
+}
+
+bool Node::Withholds(const raft::Message& message) const {
+  const auto* reply = std::get_if<raft::AppendReply>(&message);
+  return reply != nullptr && reply->accepted &&
+         log_memory_.WithholdsAcknowledgments(log_view());
+}
+
+// A short wait for a snapshot is cheaper than a transfer of leadership.
+raft::Time Node::NextHandOver() const {
+  return now_ + raft::Duration(10 * config_.raft.election.value());
+}
+
+// As a follower, this node would slow nobody. Each attempt pauses the writes,
+// but they wait anyway.
+void Node::HandOverIfLogIsFull(Effects* effects) {
+  if (!LogIsFull() || !snapshots_.taking() || !is_leader() ||
+      now_ < hand_over_at_ || raft_.transfer_to().valid()) {
+    return;
+  }
+  const bool somebody_keeps_up =
+      std::ranges::any_of(raft_.peers(), [this](const raft::Peer& peer) {
+        return peer.after == raft::Standing::kVoter && peer.follower.answered &&
+               peer.follower.progress.match() == raft_.last_index();
+      });
+  if (!somebody_keeps_up) return;
+  hand_over_at_ = NextHandOver();
+  RequestTransfer({.connection = kSelf}, effects);
 }
 
 void Node::BeginSnapshotIfDue(Effects* effects) {
@@ -79,6 +110,7 @@ void Node::BeginSnapshotIfDue(Effects* effects) {
   const bool early = EarlySnapshotIsDue();
   const bool wanted =
       backups_.NeedSnapshot() ||
+      (LogIsFull() && !snapshots_.FailedRecently(config_, now_)) ||
       (room_ == Room::kEnough && snapshots_.IsDueAtRest(config_, now_) &&
        NobodyNeedsTheLog(raft_));
   const bool due = snapshots_.IsDue(config_.limits, now_) &&
@@ -88,6 +120,7 @@ void Node::BeginSnapshotIfDue(Effects* effects) {
     effects->emplace_back(raft::Probe{raft::ProbeId::kSnapshotToMakeRoom});
   }
   early_.due = false;
+  hand_over_at_ = NextHandOver();
   effects->emplace_back(snapshots_.Begin(config_, raft_, now_, &state_));
 }
 
@@ -95,8 +128,8 @@ void Node::OnSnapshotWritten(const SnapshotWritten& written, Effects* effects) {
   // The slice was on its way when another node's snapshot was installed.
   if (snapshots_.taking() != written.snapshot) return;
   if (!written.failed && state_.snapshotting()) {
-    snapshots_.ScheduleSlice(config_, now_, /*urgent=*/room_ != Room::kEnough,
-                             backups_.NeedSnapshot());
+    const bool urgent = room_ != Room::kEnough || LogIsFull();
+    snapshots_.ScheduleSlice(config_, now_, urgent, backups_.NeedSnapshot());
     return;  // to GoOnWithSnapshot, in this turn at the earliest
   }
   const raft::SnapshotName taken = written.snapshot;
@@ -105,10 +138,12 @@ void Node::OnSnapshotWritten(const SnapshotWritten& written, Effects* effects) {
     ++counters_.snapshots_failed;
     snapshots_.OnFailed(config_.limits, &state_);
     backups_.OnSnapshot(std::nullopt, effects);
+    if (CannotFreeLog()) ReportRoom(effects);
     return;
   }
   ++counters_.snapshots_taken;
   snapshots_.OnFinished();
+  if (behavior().limits_log_memory()) ReportRoom(effects);
   backups_.OnSnapshot(taken.last, effects);
   const raft::Index before = raft_.snapshot().index;
   if (before >= taken.last.index) return;  // one that was received covers more

@@ -46,13 +46,18 @@ uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress) {
                     surges ? kSurgeFactor * large : large);
 }
 
+// With a lagging follower, a leader keeps the logs of three snapshots.
+uint64_t AllowedDuringSnapshot(const Limits& limits, uint64_t bytes_taken,
+                               uint64_t unused_memory) {
+  return limits.snapshot_surge_bytes + unused_memory / 4 +
+         bytes_taken / kOwedPerByte;
+}
+
 bool IsOutrun(const Limits& limits, const SnapshotProgress& progress,
               uint64_t unused_memory) {
-  // With a lagging follower, a leader keeps the logs of three snapshots.
-  const uint64_t allowed = limits.snapshot_surge_bytes + unused_memory / 4 +
-                           progress.bytes_taken / kOwedPerByte;
   return progress.may_surge && limits.snapshot_surge_bytes > 0 &&
-         progress.bytes_applied > allowed;
+         progress.bytes_applied >
+             AllowedDuringSnapshot(limits, progress.bytes_taken, unused_memory);
 }
 
 // All members take their snapshots at about the same time, and a write waits

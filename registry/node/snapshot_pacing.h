@@ -36,8 +36,11 @@ bool IsIdle(const NodeConfig& config, raft::Duration quiet);
 bool IsAtRest(const NodeConfig& config, raft::Duration quiet);
 
 uint64_t SliceBytes(const Limits& limits, const SnapshotProgress& progress);
-// Whether the Raft log grows faster than the memory allows, even with the
-// largest slices. The log may borrow some of the state's `unused_memory`.
+// The bytes of the Raft log that may arrive while a snapshot takes
+// `bytes_taken`. The log may borrow some of the state's `unused_memory`.
+uint64_t AllowedDuringSnapshot(const Limits& limits, uint64_t bytes_taken,
+                               uint64_t unused_memory);
+// Whether the Raft log grows faster than that, even with the largest slices.
 bool IsOutrun(const Limits& limits, const SnapshotProgress& progress,
               uint64_t unused_memory);
 

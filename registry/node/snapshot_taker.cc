@@ -67,6 +67,12 @@ bool SnapshotTaker::IsDueAtRest(const NodeConfig& config,
          IsAtRest(config, now - committed_at_);
 }
 
+bool SnapshotTaker::FailedRecently(const NodeConfig& config,
+                                   raft::Time now) const {
+  const raft::Duration pause(kRetakePauseMin * config.raft.election.value());
+  return failed() && now < slice_begun_at_ + pause;
+}
+
 WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
                                    const raft::Raft& raft, raft::Time now,
                                    StateMachine* state) {
@@ -156,9 +162,10 @@ raft::Time SnapshotTaker::HoldsCommandsUntil(const NodeConfig& config,
 }
 
 void SnapshotTaker::OnAbandoned(const Limits& limits, StateMachine* state) {
+  const uint32_t earlier = abandoned_;
   OnFailed(limits, state);
   abandon_at_ = raft::Time::Never();
-  ++abandoned_;
+  abandoned_ = earlier + 1;
 }
 
 void SnapshotTaker::OnFinished() {
@@ -174,6 +181,7 @@ void SnapshotTaker::OnFinished() {
 void SnapshotTaker::OnFailed(const Limits& limits, StateMachine* state) {
   taking_.reset();
   failed_ = true;
+  if (behavior_.limits_log_memory()) abandoned_ = 0;
   if (state->snapshotting()) state->AbandonSnapshot();
   bytes_applied_ = std::max(bytes_applied_, DueAt(limits) / 2);
 }

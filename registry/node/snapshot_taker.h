@@ -48,6 +48,8 @@ class SnapshotTaker {
   // that a snapshot is worthwhile. Never true between a failed snapshot and a
   // successful one, because each attempt may fill the disk.
   bool IsDueAtRest(const NodeConfig& config, raft::Time now) const;
+  // Whether the last snapshot failed only a short time ago.
+  bool FailedRecently(const NodeConfig& config, raft::Time now) const;
 
   // Begins a snapshot and returns its first slice. Requires CanBegin.
   WriteSnapshot Begin(const NodeConfig& config, const raft::Raft& raft,
@@ -84,6 +86,9 @@ class SnapshotTaker {
   void OnReadToEnd() { retake_pause_ = 0; }
 
   const std::optional<raft::SnapshotName>& taking() const { return taking_; }
+  // Whether the last snapshot could not be written. Abandoning is no failure.
+  bool failed() const { return failed_ && abandoned_ == 0; }
+  raft::Time committed_at() const { return committed_at_; }
   raft::Time slice_begun_at() const { return slice_begun_at_; }
   SnapshotProgress Progress(const Limits& limits) const;
 

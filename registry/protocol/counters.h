@@ -207,6 +207,14 @@ inline constexpr Spec kSnapshotsAbandoned{
     .help =
         "The number of snapshots that were given up, because writes waited too "
         "long for them."};
+inline constexpr Spec kWaitsForMemory{
+    .name = "waits_for_memory",
+    .omit_zero = true,
+    .metric = "raregistry_waits_for_memory",
+    .type = "gauge",
+    .help =
+        "1 while this follower slows the leader down, because its Raft log "
+        "grows faster than snapshots free it."};
 inline constexpr Spec kStatesDisputed{
     .name = "states_disputed",
     .metric = "raregistry_states_disputed",

@@ -61,6 +61,7 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   view.cut_in.reset();
   view.taking = {};
   view.syncs = {};
+  view.log_bytes = {};
   view.snapshot = raft.snapshot().index;
   Report("kept_log", node, WhyWrongLogIsKept(booted, view.snapshot));
   DiskState found{.term = raft.term(),
@@ -221,6 +222,7 @@ void ClusterChecker::OnTurnEnd(uint32_t node, const registry::Node& stepped,
   deposed_answers_.OnTurnEnd(
       node, {leads_in.has_value(), asks, raft.config().election}, violations_);
   Report("bounds", node, WhyTooMuch(LoadOf(stepped)));
+  Report("kept_log", node, view.log_bytes.OnTurnEnd(stepped));
   Report("bounds", node, watches_.WhyNot(node, stepped.watchers()));
   Report("derived_state", node, derived_.OnTurnEnd(node, stepped));
 }

@@ -151,6 +151,7 @@ class ClusterChecker {
     bool new_directory = false;
     DurableLog disk;
     SyncsChecker syncs;
+    LogBytesChecker log_bytes;
     size_t reads_forwarded = 0;
     uint64_t expiries_refused = 0;
     raft::RaftSummary before;

@@ -86,4 +86,40 @@ std::string SyncsChecker::OnSynced(const registry::Node& node) {
          " times without beginning a snapshot";
 }
 
+std::string LogBytesChecker::OnTurnEnd(const registry::Node& node) {
+  const raft::Raft& raft = node.raft();
+  const raft::Limits& leader = raft.config().limits;
+  const registry::Limits& limits = node.limits();
+  // No simulated log reaches the default limits.
+  if (node.memory() == 0 || !node.behavior().limits_log_memory() ||
+      leader.inflight_bytes == raft::kInflightBytesMax ||
+      std::exchange(last_, raft.last_index()) == raft.last_index()) {
+    return "";
+  }
+  uint64_t bytes = 0;
+  uint64_t largest = 0;
+  for (raft::Index i = raft.snapshot().index + 1; i <= last_; ++i) {
+    bytes += raft::EntryBytes(raft.entry(i));
+    largest = std::max<uint64_t>(largest, raft::EntryBytes(raft.entry(i)));
+  }
+  // A new leader's probe needs no acknowledgment.
+  if (std::exchange(term_, raft.term()) != raft.term()) {
+    inherited_ = bytes;
+  }
+  state_bytes_ = std::max(state_bytes_, node.state().memory());
+  const uint64_t own = 2 * limits.snapshot_bytes +
+                       2 * limits.snapshot_surge_bytes +
+                       std::max(node.memory() / 4, state_bytes_ / 2);
+  const uint64_t window = leader.inflight_bytes + leader.append_bytes + largest;
+  const uint64_t most =
+      std::max(inherited_, own + leader.uncommitted_bytes + 2 * window) +
+      window;
+  if (bytes <= most) {
+    return "";
+  }
+  return "its Raft log has " + std::to_string(bytes) +
+         " bytes after its snapshot, but its memory limit allows only " +
+         std::to_string(most);
+}
+
 }  // namespace raregistry::sim

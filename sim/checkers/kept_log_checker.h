@@ -33,6 +33,21 @@ class SyncsChecker {
   uint64_t state_bytes_ = 0;  // the most so far
 };
 
+// Checks that the Raft log of a node with a memory limit stays within that
+// limit, however slowly the node takes snapshots. One object follows one
+// process.
+class LogBytesChecker {
+ public:
+  // Returns the violation, or an empty string.
+  std::string OnTurnEnd(const registry::Node& node);
+
+ private:
+  raft::Term term_;
+  raft::Index last_;
+  uint64_t inherited_ = 0;    // the bytes with which the node began this term
+  uint64_t state_bytes_ = 0;  // the most so far
+};
+
 }  // namespace raregistry::sim
 
 #endif  // RAREGISTRY_SIM_CHECKERS_KEPT_LOG_CHECKER_H_

@@ -307,7 +307,7 @@ class Cluster {
   void SetReadOnly(uint32_t node, bool read_only);
   void SetLeaseOnly(uint32_t node, bool lease_only);  // from its next boot
   void SetSlowness(uint32_t node, int64_t percent);
-  void SetDiskSlowness(uint32_t node, int64_t percent);
+  void SetDiskSlowness(uint32_t node, int64_t percent, bool bulk_only = false);
   void SetClockRate(uint32_t node, int64_t rate_ppm);
   void JumpClock(uint32_t node, int64_t ahead_us);
   void SetClockGrain(uint32_t node, int64_t grain_us);

@@ -76,8 +76,8 @@ void Cluster::SetSlowness(uint32_t node, int64_t percent) {
   at(node).turns.set_slowness(percent);
 }
 
-void Cluster::SetDiskSlowness(uint32_t node, int64_t percent) {
-  at(node).queue.SetSlowness(percent);
+void Cluster::SetDiskSlowness(uint32_t node, int64_t percent, bool bulk_only) {
+  at(node).queue.SetSlowness(percent, bulk_only);
 }
 
 void Cluster::SetClockRate(uint32_t node, int64_t rate_ppm) {

@@ -8,7 +8,7 @@ namespace raregistry::sim {
 
 inline Lasting Inject(const SlowDisk& fault, Injection* at) {
   const uint32_t node = at->Resolve(fault.victim);
-  at->cluster->SetDiskSlowness(node, fault.percent);
+  at->cluster->SetDiskSlowness(node, fault.percent, fault.snapshots_only);
   return Lasting([=] { at->cluster->SetDiskSlowness(node, 100); });
 }
 

@@ -25,14 +25,15 @@ void SimDiskQueue::Begin(size_t lane) {
     micros += draws.Between(0, profile_.tail_us);
     ++jobs_delayed_;
   }
-  if (slowness_percent_ > 100) ++jobs_delayed_;
-  micros = micros * slowness_percent_ / 100;
+  const int64_t percent = lanes_[lane].next_percent;
+  if (percent > 100) ++jobs_delayed_;
+  micros = micros * percent / 100;
   Instant due = scheduler_->now() + micros;
   if (due < stalled_until_) {
     ++jobs_delayed_;
     due = stalled_until_;
   }
-  lanes_[lane].slowness_percent = slowness_percent_;
+  lanes_[lane].slowness_percent = percent;
   Schedule(lane, due);
 }
 
@@ -42,17 +43,22 @@ void SimDiskQueue::Schedule(size_t lane, Instant due) {
                        epoch_ * kLanes + static_cast<uint64_t>(lane)});
 }
 
-void SimDiskQueue::SetSlowness(int64_t percent) {
-  const bool faster = percent < std::exchange(slowness_percent_, percent);
+void SimDiskQueue::SetSlowness(int64_t percent, bool bulk_only) {
+  bool faster = false;
+  for (size_t which = 0; which < kLanes; ++which) {
+    const bool bulk = which == static_cast<size_t>(registry::DiskLane::kBulk);
+    const int64_t next = bulk || !bulk_only ? percent : 100;
+    faster |= next < std::exchange(lanes_[which].next_percent, next);
+  }
   if (!faster) return;
   ++epoch_;  // all is scheduled again, some of it sooner
   for (size_t which = 0; which < kLanes; ++which) {
     Lane& lane = lanes_[which];
     if (lane.jobs.empty()) continue;
     int64_t left = lane.due - scheduler_->now();
-    if (lane.slowness_percent > percent) {
-      left = left * percent / lane.slowness_percent;
-      lane.slowness_percent = percent;
+    if (lane.slowness_percent > lane.next_percent) {
+      left = left * lane.next_percent / lane.slowness_percent;
+      lane.slowness_percent = lane.next_percent;
     }
     Schedule(which, scheduler_->now() + left);
   }

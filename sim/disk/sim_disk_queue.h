@@ -58,8 +58,7 @@ class SimDiskQueue : public registry::DiskQueue {
   // In percent of the drawn time; 100 is healthy. Less than before also makes
   // shorter what is left of the jobs that are running: a tail of 40 ms, begun
   // at 5000 %, would outlast the end of the slowness by two seconds.
-  void SetSlowness(int64_t percent);
-  int64_t slowness() const { return slowness_percent_; }
+  void SetSlowness(int64_t percent, bool bulk_only = false);
   // Nothing completes before `until`, or an earlier EndStall().
   void Stall(Instant until);
   void EndStall();
@@ -77,6 +76,7 @@ class SimDiskQueue : public registry::DiskQueue {
     std::deque<Job> jobs;            // the first is running
     Instant due;                     // of that one; later if the disk stalls
     int64_t slowness_percent = 100;  // which is in `due`
+    int64_t next_percent = 100;      // for the jobs that begin from now on
   };
   static constexpr size_t kLanes = 2;
 
@@ -90,7 +90,6 @@ class SimDiskQueue : public registry::DiskQueue {
   std::array<Lane, kLanes> lanes_;
   uint64_t epoch_ = 1;  // of processes; events carry it
   uint64_t begun_ = 0;
-  int64_t slowness_percent_ = 100;
   Instant stalled_until_;
   uint64_t jobs_delayed_ = 0;
 };

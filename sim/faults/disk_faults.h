@@ -16,11 +16,13 @@ struct SlowDisk {
   Victim victim;
   int64_t percent = 100;
   int64_t length_us = 0;
+  bool snapshots_only = false;  // The Raft log is as fast as usual.
   std::string Words(const FaultWords& say) const {
-    return say.For(say.Disk(victim) + " takes " + say.Longer(percent));
+    return say.For(say.Disk(victim) + " takes " + say.Longer(percent) +
+                   (snapshots_only ? " for snapshots" : ""));
   }
   bool operator==(const SlowDisk&) const = default;
-  RAREGISTRY_FIELDS(victim, percent, length_us)
+  RAREGISTRY_FIELDS(victim, percent, length_us, snapshots_only)
 };
 
 struct DiskStall {

@@ -16,6 +16,7 @@ namespace {
 constexpr uint32_t kCornersAmongAll = 50'000;
 // The chance, per million, that a corner case is one of the races.
 constexpr uint32_t kRacesAmongCorners = 300'000;
+constexpr uint32_t kSlowSnapshotsAmongCorners = 125'000;  // of the others
 
 TimedOperation Ask(int64_t at_us, uint32_t client, registry::Operation what) {
   return {.at_us = at_us, .client = client, .body = std::move(what)};
@@ -207,6 +208,8 @@ Scenario DrawCorner(const SeedOptions& options, const WorldConfig& usual) {
   if (Draws races(options.seed, ShapeKey::kCorners, 2);
       races.Chance(kRacesAmongCorners)) {
     DrawRace(&scenario, &races);
+  } else if (races.Chance(kSlowSnapshotsAmongCorners)) {
+    DrawSlowSnapshots(&scenario, &draws);
   } else {
     kDraw[draws.Below(std::size(kDraw))](&scenario, &draws);
   }

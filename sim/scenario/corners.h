@@ -14,6 +14,7 @@ void DrawRollingUpgrade(Scenario* scenario, Draws* draws);
 void DrawDiskLostInChange(Scenario* scenario, Draws* draws);
 // corners_snapshots.cc, likewise.
 void DrawSlowFollower(Scenario* scenario, Draws* draws);
+void DrawSlowSnapshots(Scenario* scenario, Draws* draws);
 // corners_races.cc, likewise.
 void DrawRace(Scenario* scenario, Draws* draws);
 

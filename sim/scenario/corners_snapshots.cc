@@ -1,4 +1,4 @@
-// The corner (corners.h) of a follower that needs a snapshot over a slow link.
+// The corners (corners.h) in which snapshots are slow.
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
@@ -69,6 +69,62 @@ void DrawSlowFollower(Scenario* scenario, Draws* draws) {
         registry::UpdateValue{.registry = kUniqueRegistry,
                               .key = key(name),
                               .change = registry::SetValue{value}});
+  }
+}
+
+// The nodes have little memory, and each takes its snapshots at its own pace,
+// while clients overwrite values. Leaders may fail while followers wait.
+void DrawSlowSnapshots(Scenario* scenario, Draws* draws) {
+  constexpr int64_t kWriteUs = 10 * kMillisecond;
+  constexpr int64_t kHealUs = 6 * kSecond;
+  WorldConfig& config = scenario->config;
+  config.length_us = std::max(config.length_us, kHealUs);
+  scenario->plan.heal_at_us = kHealUs;
+  config.bounds.memory = 150'000 + draws->Below(50'000);
+  registry::Limits& limits = config.bounds.node;
+  limits.snapshot_bytes = static_cast<uint64_t>(draws->Between(2'000, 8'000));
+  limits.snapshot_surge_bytes = limits.snapshot_bytes;
+  limits.snapshot_slice_bytes = static_cast<uint64_t>(draws->Between(40, 400));
+  limits.snapshot_gap_syncs = draws->Below(5);
+  limits.snapshot_copy_bytes = uint64_t{1'000} << draws->Below(6);
+  config.bounds.raft.append_bytes = 2'000;
+  config.bounds.raft.inflight_bytes = 4'000;
+  config.bounds.raft.uncommitted_bytes = 8'000;
+
+  for (uint32_t node = 0; node < config.nodes; ++node) {
+    if (draws->Chance(300'000)) continue;
+    const int64_t job_us = (20 * kMillisecond) << draws->Below(8);
+    scenario->plan.faults.push_back(
+        {kSecond, SlowDisk{.victim = {node},
+                           .percent = 100 * job_us / config.disk.job_us,
+                           .length_us = kHealUs - kSecond,
+                           .snapshots_only = true}});
+  }
+  for (uint64_t left = draws->Below(3); left > 0; --left) {
+    const int64_t at_us = draws->Between(2 * kSecond, kHealUs - kSecond);
+    scenario->plan.faults.push_back(
+        {at_us, Crash{.victim = {Victim::kLeader}, .down_us = kSecond}});
+  }
+  const auto key = [](uint32_t client) {
+    return "large-" + std::to_string(client);
+  };
+  for (uint32_t client = 0; client < config.clients; ++client) {
+    scenario->operations.push_back(
+        {.at_us = kSecond,
+         .client = client,
+         .body = registry::Operation(registry::Register{
+             .registry = kUniqueRegistry, .key = key(client)})});
+  }
+  for (int64_t at_us = 3 * kSecond / 2; at_us < kHealUs; at_us += kWriteUs) {
+    const auto client = static_cast<uint32_t>(draws->Below(config.clients));
+    const std::string value = std::to_string(at_us) + std::string(1'000, 'w');
+    scenario->operations.push_back(
+        {.at_us = at_us,
+         .client = client,
+         .body = registry::Operation(
+             registry::UpdateValue{.registry = kUniqueRegistry,
+                                   .key = key(client),
+                                   .change = registry::SetValue{value}})});
   }
 }
 

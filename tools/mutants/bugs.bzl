@@ -115,6 +115,8 @@ BUGS = [
     _bug("expiry_by_local_clock", "//registry/node:node_commands.cc", "state_agreement"),
     _bug("flipped_bit_taken_for_torn", "//raft/storage:wal_recovery.cc", "durable_log",
          profile = "disk"),
+    _bug("follower_ignores_memory", "//registry/node:log_memory.cc", "kept_log",
+         profile = "corners"),
     _bug("followers_keep_covered_log", "//registry/node:kept_log.cc", "kept_log",
          profile = "membership"),
     _bug("forgotten_applied_again", "//registry/state:state_machine.cc",
