@@ -21,7 +21,8 @@ data:
     node = auto
     cluster_token = kubernetes
     # Clients in other namespaces connect to these addresses too, so the names are complete.
-    cluster = 1=raregistry-0.nodes.raregistry.svc.cluster.local:7101/raregistry-0.nodes.raregistry.svc.cluster.local:7200,2=raregistry-1.nodes.raregistry.svc.cluster.local:7101/raregistry-1.nodes.raregistry.svc.cluster.local:7200,3=raregistry-2.nodes.raregistry.svc.cluster.local:7101/raregistry-2.nodes.raregistry.svc.cluster.local:7200
+    # If your existing installation has `.nodes` in these names, keep your line.
+    cluster = 1=raregistry-0.raregistry.svc.cluster.local:7101/raregistry-0.raregistry.svc.cluster.local:7200,2=raregistry-1.raregistry.svc.cluster.local:7101/raregistry-1.raregistry.svc.cluster.local:7200,3=raregistry-2.raregistry.svc.cluster.local:7101/raregistry-2.raregistry.svc.cluster.local:7200
     peer_listen = 0.0.0.0:7101
     client_listen = 0.0.0.0:7200
     http_listen = 0.0.0.0:7280
@@ -30,7 +31,52 @@ data:
     http_names = raregistry,raregistry.raregistry,raregistry.raregistry.svc,raregistry.raregistry.svc.cluster.local
     log_format = json
 ---
-# Gives each pod a stable DNS name.
+# Gives each pod an address that outlives it, so that no DNS cache delays a recreated pod.
+# The last two Services are for a cluster that grows.
+apiVersion: v1
+kind: List
+items:
+  - apiVersion: v1
+    kind: Service
+    metadata: {name: raregistry-0, namespace: raregistry}
+    spec:
+      selector: {statefulset.kubernetes.io/pod-name: raregistry-0}
+      # No node is ready until the nodes have found each other and elected a leader.
+      publishNotReadyAddresses: true
+      ports: &ports
+        - {name: peer, port: 7101, targetPort: peer}
+        - {name: client, port: 7200, targetPort: client}
+        - {name: http, port: 7280, targetPort: http}
+  - apiVersion: v1
+    kind: Service
+    metadata: {name: raregistry-1, namespace: raregistry}
+    spec:
+      selector: {statefulset.kubernetes.io/pod-name: raregistry-1}
+      publishNotReadyAddresses: true
+      ports: *ports
+  - apiVersion: v1
+    kind: Service
+    metadata: {name: raregistry-2, namespace: raregistry}
+    spec:
+      selector: {statefulset.kubernetes.io/pod-name: raregistry-2}
+      publishNotReadyAddresses: true
+      ports: *ports
+  - apiVersion: v1
+    kind: Service
+    metadata: {name: raregistry-3, namespace: raregistry}
+    spec:
+      selector: {statefulset.kubernetes.io/pod-name: raregistry-3}
+      publishNotReadyAddresses: true
+      ports: *ports
+  - apiVersion: v1
+    kind: Service
+    metadata: {name: raregistry-4, namespace: raregistry}
+    spec:
+      selector: {statefulset.kubernetes.io/pod-name: raregistry-4}
+      publishNotReadyAddresses: true
+      ports: *ports
+---
+# Gives each pod its full host name, which leads to the pod's current address.
 apiVersion: v1
 kind: Service
 metadata:
@@ -38,7 +84,6 @@ metadata:
   namespace: raregistry
 spec:
   clusterIP: None
-  # No node is ready until the nodes have found each other and elected a leader.
   publishNotReadyAddresses: true
   selector: {app.kubernetes.io/name: raregistry}
   ports:
@@ -70,7 +115,8 @@ spec:
   podManagementPolicy: Parallel
   # RollingUpdate would stop a healthy pod while another pod is down. Run update.py instead.
   updateStrategy: {type: OnDelete}
-  # update.py waits this long after each pod. DNS caches keep a pod's old address for 30 s.
+  # update.py waits this long after each pod. If `cluster` has names with `.nodes`, DNS caches keep
+  # a pod's old address for 30 s. Otherwise, 5 is enough here and in initialDelaySeconds.
   minReadySeconds: 35
   selector:
     matchLabels: {app.kubernetes.io/name: raregistry}

@@ -32,7 +32,8 @@ RECOVERY_PAGE, PAST = (pathlib.Path(name).absolute() for name in sys.argv[7:9])
 OBJECTS = {
     (item["kind"], item["metadata"]["name"]): item
     for file in (MANIFEST, sys.argv[9])
-    for item in yaml.safe_load_all(pathlib.Path(file).read_text())
+    for document in yaml.safe_load_all(pathlib.Path(file).read_text())
+    for item in document.get("items", [document])
 }
 JOB = OBJECTS["CronJob", "backup"]["spec"]["jobTemplate"]["spec"]["template"]["spec"]
 SET = OBJECTS["StatefulSet", "raregistry"]
@@ -179,9 +180,11 @@ class Pod:
 class ManifestTest(unittest.TestCase):
     def test_the_selectors_and_ports_match_the_pods(self):
         labels = SET["spec"]["template"]["metadata"]["labels"]
-        for (kind, _), item in OBJECTS.items():
+        for (kind, name), item in OBJECTS.items():
             if kind == "Service":
-                self.assertEqual(item["spec"]["selector"], labels)
+                pod = {"statefulset.kubernetes.io/pod-name": name}
+                selector = pod if name[-1].isdigit() else labels
+                self.assertEqual(item["spec"]["selector"], selector)
                 for port in item["spec"]["ports"]:
                     self.assertEqual(port["port"], PORTS[port["targetPort"]])
         budget = OBJECTS["PodDisruptionBudget", "raregistry"]["spec"]
@@ -193,6 +196,10 @@ class ManifestTest(unittest.TestCase):
         headless = OBJECTS["Service", SET["spec"]["serviceName"]]["spec"]
         self.assertEqual(headless["clusterIP"], "None")
         self.assertTrue(headless["publishNotReadyAddresses"])
+        for ordinal in range(5):
+            own = OBJECTS["Service", f"raregistry-{ordinal}"]["spec"]
+            self.assertNotIn("clusterIP", own)
+            self.assertTrue(own["publishNotReadyAddresses"])
 
     def test_updates_and_drains_outlast_dns_caches(self) -> None:
         self.assertEqual(SET["spec"]["updateStrategy"], {"type": "OnDelete"})
@@ -227,8 +234,7 @@ class ClusterTest(unittest.TestCase):
 
     def publish(self):
         """Writes the DNS records. The client Service leads to the first pod."""
-        headless = f"{SET['spec']['serviceName']}.{DOMAIN}"
-        records = [f"{pod.address} {pod.name}.{headless}\n" for pod in self.pods]
+        records = [f"{pod.address} {pod.name}.{DOMAIN}\n" for pod in self.pods]
         records += [f"{pod.address} {SERVICE}\n" for pod in self.pods[:1]]
         self.hosts.write_text("".join(records))
 
@@ -387,7 +393,7 @@ class ClusterTest(unittest.TestCase):
         self.assertNotIn("later", self.ctl("registries"))
 
     def check_growth(self) -> None:
-        hosts = {n + 1: f"raregistry-{n}.nodes.{DOMAIN}" for n in (3, 4)}
+        hosts = {n + 1: f"raregistry-{n}.{DOMAIN}" for n in (3, 4)}
         added = "".join(f",{n}={host}:7101/{host}:7200" for n, host in hosts.items())
         text = re.sub("cluster = .*", rf"\g<0>{added}", CONFIG["registryd.conf"])
         files = {"registryd.conf": text + "joiners = 4,5\n"}
