@@ -84,6 +84,7 @@ void ClusterLogger::Look(registry::Replica* replica,
   LookAtRemoval(replica->node().raft(), now);
   LookAtConnections(*replica, now);
   LookAtConnectionMemory(now);
+  LookAtLogMemory(replica->node(), now);
   LookAtCatchUps(replica->node());
   LookAtNode(replica->node());
   LookAtLoad(replica->node(), begun, now);
@@ -140,11 +141,22 @@ void ClusterLogger::LookAtLoad(const registry::Node& node, raft::Time begun,
         "abandoned a snapshot because writes were waiting for it; the node "
         "will try again. Check the disk, or give this node more memory");
   }
-  if (node.WaitsForMemory() && IsWarningDue(now, &tell_log_memory_at_)) {
+}
+
+// A healthy follower waits briefly after each burst of large writes.
+void ClusterLogger::LookAtLogMemory(const registry::Node& node,
+                                    raft::Time now) {
+  constexpr int64_t kLastingUs = 3'000'000;
+  const int64_t passed = (now - std::exchange(memory_seen_at_, now)).value();
+  const bool waited = std::exchange(waited_for_memory_, node.WaitsForMemory());
+  memory_wait_us_ = std::clamp<int64_t>(
+      memory_wait_us_ + (waited ? passed : -2 * passed), 0, kLastingUs);
+  if (memory_wait_us_ == kLastingUs &&
+      IsWarningDue(now, &tell_log_memory_at_)) {
     options_->log.Warn(
         "delaying acknowledgments to stay within the memory limit, because "
-        "writes arrive faster than this node takes snapshots; give it more CPU "
-        "time, a faster disk or more memory");
+        "this node's snapshots fail or cannot keep up with the writes; give it "
+        "more disk space, CPU time or memory, or a faster disk");
   }
 }
 

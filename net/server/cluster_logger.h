@@ -56,6 +56,7 @@ class ClusterLogger {
   void LookAtRemoval(const raft::Raft& raft, raft::Time now);
   void LookAtConnections(const registry::Replica& replica, raft::Time now);
   void LookAtConnectionMemory(raft::Time now);
+  void LookAtLogMemory(const registry::Node& node, raft::Time now);
   void LookAtCatchUps(const registry::Node& node);
   void LookAtLoad(const registry::Node& node, raft::Time begun, raft::Time now);
   std::string HostOf(registry::ConnectionId connection) const;
@@ -89,6 +90,9 @@ class ClusterLogger {
   raft::Time tell_watches_at_;
   raft::Time tell_http_memory_at_;
   raft::Time tell_log_memory_at_;
+  raft::Time memory_seen_at_;
+  bool waited_for_memory_ = false;
+  int64_t memory_wait_us_ = 0;  // Waits add to it, and other times subtract.
   raft::Time count_connections_at_;
   LongTurns long_turns_;
   uint64_t watches_refused_ = 0;
