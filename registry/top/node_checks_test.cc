@@ -230,5 +230,22 @@ TEST_F(NodeChecksTest, TheRateOfOneFailingClientIsNotGivenAsThatOfAll) {
   EXPECT_TRUE(says("shop keep failing on n1 (1/s for 14s); the"));
 }
 
+TEST_F(NodeChecksTest, ALearnerOrAnAbsentVoterLeavesNoSpareVoter) {
+  EXPECT_TRUE(JsonHas(R"("spare_voters":1)"));
+  const auto third = std::exchange(members[2].status, std::nullopt);
+  EXPECT_TRUE(JsonHas(R"("spare_voters":0)"));
+  // Only the viewer does not reach it.
+  AddCounter(&StatusOf(0), counters::kPeerReached, 1, "n3");
+  EXPECT_TRUE(JsonHas(R"("spare_voters":1)"));
+  members[2].status = third;
+  // In a joint phase, the new voters need a majority as well.
+  StatusOf(0).members[2].after = raft::Standing::kLearner;
+  EXPECT_TRUE(JsonHas(R"("spare_voters":0)"));
+  EXPECT_FALSE(JsonHas(R"("role":"learner")"));
+  StatusOf(0).members[2].before = raft::Standing::kLearner;
+  EXPECT_TRUE(JsonHas(R"("spare_voters":0)"));
+  EXPECT_TRUE(JsonHas(R"("node":"n3","role":"learner")"));
+}
+
 }  // namespace
 }  // namespace raregistry::registry

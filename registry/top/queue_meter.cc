@@ -21,6 +21,12 @@ constexpr raft::Duration kBackOffMax = raft::Millis(120'000);
 // A lock is stuck if it averaged a new holder every second for this long, and
 // has then kept one holder for as long.
 constexpr uint32_t kStuckLockSeconds = 20;
+// A lock is also stuck if its queue has grown so often behind one holder. The
+// standbys of a leader are fewer, or arrive within a short time.
+constexpr uint32_t kStuckLockGrowths = 8;
+constexpr raft::Duration kGrowthPauseMin = raft::Millis(1'000);
+constexpr raft::Duration kGrowthEndsAfterMin = raft::Millis(10'000);
+constexpr raft::Duration kGrowthEndsAfterMax = raft::Millis(7'200'000);
 
 // Most handovers of a busy lock need no queue, so only the history has them.
 size_t HoldersInHistory(const Node& node, Revision registry,
@@ -42,6 +48,30 @@ size_t HoldersInHistory(const Node& node, Revision registry,
 
 }  // namespace
 
+// The median ignores a long pause before a burst of new standbys.
+bool QueueMeter::KeepsGrowing(Lock* lock, raft::Time now) {
+  if (lock->waiters > lock->most_waiters &&
+      now - lock->grown_at >= kGrowthPauseMin) {
+    lock->most_waiters = lock->waiters;
+    if (++lock->growths > 1) lock->pauses.push_back(now - lock->grown_at);
+    if (lock->pauses.size() == kStuckLockGrowths) {
+      lock->pauses.erase(lock->pauses.begin());
+    }
+    lock->grown_at = now;
+  }
+  if (lock->growths < kStuckLockGrowths || lock->waiters < lock->most_waiters) {
+    return false;
+  }
+  std::vector<raft::Duration> pauses = lock->pauses;
+  std::ranges::sort(pauses);
+  const int64_t median = pauses[pauses.size() / 2].value();
+  return raft::Duration(median * lock->growths) >=
+             raft::Millis(1'000L * kStuckLockSeconds) &&
+         now - lock->grown_at < std::clamp(raft::Duration(2 * median),
+                                           kGrowthEndsAfterMin,
+                                           kGrowthEndsAfterMax);
+}
+
 void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
   for (Lock& lock : longest_) {
     const auto registry = state.registries().find(lock.registry);
@@ -51,7 +81,7 @@ void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
     if (holder == nullptr) {
       lock.waiters = 0;
       lock.earlier = {};
-      lock.stuck = false;
+      lock.was_busy = lock.stuck = false;
       continue;
     }
     const Registry::Places* queue = registry->second.FindQueue(lock.key);
@@ -60,8 +90,12 @@ void QueueMeter::Refresh(const StateMachine& state, raft::Time now) {
     if (std::exchange(lock.token, holder->revision()) != holder->revision()) {
       lock.token_seen = now;
       lock.earlier = applied_.empty() ? Revision() : applied_.front();
-      lock.stuck = false;
+      lock.was_busy = false;
+      lock.most_waiters = 0;
+      lock.growths = 0;
+      lock.pauses.clear();
     }
+    lock.stuck = KeepsGrowing(&lock, now) || lock.was_busy;
   }
   // Waiters that back off for longer must find the verdict when they return.
   std::erase_if(longest_, [now](const Lock& lock) {
@@ -137,9 +171,10 @@ void QueueMeter::OnSecond(const Node& node, raft::Time now) {
         now - lock.token_seen < raft::Millis(1'000L * kStuckLockSeconds)) {
       continue;
     }
-    lock.stuck = HoldersInHistory(node, lock.registry, lock.key,
-                                  std::exchange(lock.earlier, {}),
-                                  lock.token) >= kStuckLockSeconds;
+    lock.was_busy = HoldersInHistory(node, lock.registry, lock.key,
+                                     std::exchange(lock.earlier, {}),
+                                     lock.token) >= kStuckLockSeconds;
+    lock.stuck |= lock.was_busy;
     return;  // One search of the history is enough work for a turn.
   }
 }

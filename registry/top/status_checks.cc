@@ -44,6 +44,23 @@ bool SaysStalled(const StatusReply& status, raft::NodeId node) {
   return CounterValue(status, counters::kStalled, ToString(node)) > 0;
 }
 
+// A member that was not asked counts if a node that responded reaches it.
+bool IsSeen(const EndpointStatuses& answers, const MemberStatus& member) {
+  bool reached = false;
+  bool silent = false;
+  for (const auto& [endpoint, status, denied] : answers) {
+    if (status == nullptr) {
+      silent |= !denied && endpoint == member.client_address;
+    } else if (status->node == member.node) {
+      return true;
+    } else {
+      reached |= CounterValue(*status, counters::kPeerReached,
+                              ToString(member.node)) > 0;
+    }
+  }
+  return reached && !silent;
+}
+
 class StatusChecks {
  public:
   explicit StatusChecks(const EndpointStatuses& answers) : answers_(answers) {
@@ -307,6 +324,38 @@ std::set<raft::NodeId> StalledVoters(const EndpointStatuses& answers) {
     }
   }
   return stalled;
+}
+
+std::optional<uint64_t> SpareVoters(const EndpointStatuses& answers) {
+  const StatusReply* newest = NewestStatus(answers, &StatusReply::commit);
+  if (newest == nullptr || newest->members.empty()) return std::nullopt;
+  const std::set<raft::NodeId> stalled = StalledVoters(answers);
+  // During a change, both the old and the new voters need a majority.
+  const auto spare_among = [&](raft::Standing MemberStatus::*half) {
+    int64_t voters = 0;
+    int64_t working = 0;
+    for (const MemberStatus& member : newest->members) {
+      if (member.*half != raft::Standing::kVoter) continue;
+      ++voters;
+      if (!stalled.contains(member.node) && IsSeen(answers, member)) ++working;
+    }
+    return std::max<int64_t>(working - (voters / 2 + 1), 0);
+  };
+  return std::min(spare_among(&MemberStatus::before),
+                  spare_among(&MemberStatus::after));
+}
+
+std::string SpareVotersText(uint64_t count) {
+  if (count == 0) return "No voter can be spared.";
+  return absl::StrCat(count, count == 1 ? " more voter" : " more voters",
+                      " may fail.");
+}
+
+bool IsLearner(const EndpointStatuses& answers, raft::NodeId node) {
+  const StatusReply* newest = NewestStatus(answers, &StatusReply::commit);
+  return newest != nullptr &&
+         std::ranges::count(newest->members, node, &MemberStatus::node) > 0 &&
+         !NewestVoters(answers).contains(node);
 }
 
 std::string LateTimersText(uint64_t count, const std::string& shown_type) {

@@ -4,6 +4,7 @@
 #define RAREGISTRY_REGISTRY_TOP_STATUS_CHECKS_H_
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -31,6 +32,12 @@ std::set<raft::NodeId> VotersWithoutLeader(const EndpointStatuses& answers);
 // The voters that have stalled by any report, or that no leader reaches.
 // Stopping another voter could then cost the majority.
 std::set<raft::NodeId> StalledVoters(const EndpointStatuses& answers);
+// How many more voters may fail before the cluster loses its majority. Unset if
+// no node knows the members.
+std::optional<uint64_t> SpareVoters(const EndpointStatuses& answers);
+std::string SpareVotersText(uint64_t count);
+// By the newest membership among `answers`.
+bool IsLearner(const EndpointStatuses& answers, raft::NodeId node);
 // Requires a `count` above 0.
 std::string LateTimersText(uint64_t count, const std::string& shown_type);
 

@@ -7,6 +7,7 @@
 #include "registry/top/checks.h"
 #include "registry/top/cluster_comparison.h"
 #include "registry/top/cluster_view.h"
+#include "registry/top/status_checks.h"
 
 namespace raregistry::registry {
 namespace {
@@ -48,6 +49,12 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
       "nodes",
       {"node", "role", "state", "requests_per_second", "refused_per_second",
        "sync_us", "commit_us", "round_trip_us", "failed_per_second", "age_us"}};
+  EndpointStatuses answers;
+  for (const NodeView& node : view.nodes) {
+    const auto& status = node.member->status;
+    if (status) answers.push_back({node.name, &*status});
+  }
+  if (const auto spare = SpareVoters(answers)) summary->spare_voters = *spare;
   uint64_t all_refused = 0;
   for (const NodeView& node : view.nodes) {
     const auto& [member, name, report, has_report, link] = node;
@@ -60,6 +67,7 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
     if (IsOutOfReach(view, node)) state = "no data";
     if (member->status) {
       role = std::string(RoleName(member->status->role));
+      if (IsLearner(answers, member->status->node)) role = "learner";
       state = has_report ? "ok" : "no data";
     }
     table.rows.push_back({name, role, state, has_report ? requests : TopCell(),
@@ -200,6 +208,7 @@ void WriteTop(const TopSummary& summary, JsonWriter* json) {
   write("requests_per_second", summary.requests_per_second);
   write("refused_per_second", summary.refused_per_second);
   write("commit_us", summary.commit_us);
+  write("spare_voters", summary.spare_voters);
   WriteFindings("warnings", summary.warnings, json);
   json->Key("warnings_omitted").Unsigned(0);  // Release 1.6 omitted some.
   WriteFindings("notices", summary.notices, json);

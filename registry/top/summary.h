@@ -36,6 +36,7 @@ struct TopSummary {
   TopCell requests_per_second;
   TopCell refused_per_second;
   TopCell commit_us;
+  TopCell spare_voters;
   std::vector<TopWarning> warnings;  // Causes precede their symptoms.
   std::vector<TopWarning> notices;
   std::vector<TopTable> tables;

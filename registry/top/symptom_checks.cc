@@ -161,10 +161,10 @@ void CheckStuckLocks(const ClusterView& view, Findings* found) {
     found->Add(
         Condition::kStuckLock,
         view.Named("The lock ", lock.registry() + "/" + lock.key(), "A lock"),
-        " used to change hands constantly, but ",
-        view.Named("", lock.holder(), "one holder"), " has now held it for ",
-        TopTimeText(lock.held_micros()), "; ", lock.waiters(),
-        lock.waiters() == 1 ? " waiter is" : " waiters are", " in its queue");
+        " seems to be stuck: ", view.Named("", lock.holder(), "one holder"),
+        " has held it for ", TopTimeText(lock.held_micros()), "; ",
+        lock.waiters(), lock.waiters() == 1 ? " waiter is" : " waiters are",
+        " in its queue");
   }
 }
 

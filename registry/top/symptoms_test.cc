@@ -423,7 +423,7 @@ TEST_F(SymptomsTest, ABusyLockIsStuckButALeadersLockIsNot) {
   EXPECT_THAT(Warnings(),
               testing::MatchesRegex("stuck_lock: The lock locks/ledger [^\n]* "
                                     "shop@h has [^\n]*; 1 waiter [^\n]*\n"));
-  EXPECT_THAT(Warnings('g'), HasSubstr("stuck_lock: A lock used to"));
+  EXPECT_THAT(Warnings('g'), HasSubstr("stuck_lock: A lock seems to"));
   Do(&rival, EndProcess{});  // Now it backs off for longer.
   Pass(12'000);
   EXPECT_EQ(Warnings(), "");
@@ -431,6 +431,31 @@ TEST_F(SymptomsTest, ABusyLockIsStuckButALeadersLockIsNot) {
   EXPECT_THAT(Warnings(), HasSubstr("stuck_lock: The lock locks/ledger"));
   Do(&shop, Unregister{"locks", "ledger"});
   Do(&shop, Claim{"locks", "ledger"});
+  EXPECT_EQ(Warnings(), "");
+}
+
+TEST_F(SymptomsTest, AGrowingQueueIsStuckButStandbysAreNot) {
+  Start();
+  App holder = Open("holder");
+  App waiter = Open("waiter");
+  Do(&holder, Register{"locks", "leader"});
+  Do(&holder, Register{"locks", "report"});
+  for (uint32_t i = 1; i <= 9; ++i) {
+    Do(&waiter, Claim{"locks", "leader", {}, i});
+    Pass(i == 1 ? 25'000 : 1'100);
+  }
+  EXPECT_EQ(Warnings(), "");
+  for (uint32_t i = 1; i <= 12; ++i) {
+    if (i == 7) {
+      EXPECT_EQ(Warnings(), "");
+    }
+    Do(&waiter, Claim{"locks", "report", {}, i});
+    Pass(2'200);
+  }
+  EXPECT_THAT(Warnings(),
+              testing::MatchesRegex("stuck_lock: The lock locks/report [^\n]*; "
+                                    "12 waiters [^\n]*\n"));
+  Pass(10'000);
   EXPECT_EQ(Warnings(), "");
 }
 

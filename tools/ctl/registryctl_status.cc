@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <optional>
 #include <set>
 #include <string>
 #include <thread>
@@ -65,6 +66,7 @@ std::vector<Answer> AskAfterElection(const Invocation& ctl) {
 
 void PrintAsJson(const std::vector<Answer>& answers,
                  const std::vector<TopWarning>& findings) {
+  const registry::EndpointStatuses statuses = StatusesOf(answers);
   JsonWriter json;
   json.BeginObject();
   json.Key("endpoints").BeginArray();
@@ -73,6 +75,7 @@ void PrintAsJson(const std::vector<Answer>& answers,
     json.Key("endpoint").Text(answer.endpoint);
     if (const StatusReply* status = answer.status()) {
       registry::WriteFields(*status, &json);
+      json.Key("learner").Bool(IsLearner(statuses, status->node));
     } else {
       const auto& failure = std::get<registry::Failure>(answer.result);
       json.Key("error").Text(ToString(failure.error));
@@ -89,12 +92,13 @@ void PrintAsJson(const std::vector<Answer>& answers,
   }
   json.EndArray();
   std::set<std::string> stalled;
-  for (const raft::NodeId voter : StalledVoters(StatusesOf(answers))) {
+  for (const raft::NodeId voter : StalledVoters(statuses)) {
     stalled.insert(raft::ToString(voter));
   }
   json.Key("stalled_voters").BeginArray();
   for (const std::string& node : stalled) json.Text(node);
   json.EndArray();
+  json.Key("spare_voters").Unsigned(SpareVoters(statuses).value_or(0));
   json.Key("different_clusters")
       .Bool(sentences.Has(Condition::kDifferentClusters));
   WriteFindings("warnings", sentences.Warnings(), &json);
@@ -114,6 +118,7 @@ void PrintFinding(const TopWarning& finding) {
 
 void PrintAsTable(const std::vector<Answer>& answers,
                   const std::vector<TopWarning>& findings) {
+  const registry::EndpointStatuses statuses = StatusesOf(answers);
   std::vector<std::vector<std::string>> rows = {
       {"ENDPOINT", "NODE", "ROLE", "LEADER", "TERM", "COMMIT", "APPLIED",
        "SESSIONS", "NAMES", "REFUSED", "DIGEST"}};
@@ -128,7 +133,9 @@ void PrintAsTable(const std::vector<Answer>& answers,
     }
     rows.push_back(
         {Shown(answer.endpoint), raft::ToString(status->node),
-         std::string(registry::RoleName(status->role)),
+         IsLearner(statuses, status->node)
+             ? "learner"
+             : std::string(registry::RoleName(status->role)),
          status->leader.valid() ? raft::ToString(status->leader) : "-",
          std::to_string(status->term.value()),
          std::to_string(status->commit.value()),
@@ -140,6 +147,11 @@ void PrintAsTable(const std::vector<Answer>& answers,
   }
   PrintTable(rows);
   for (const TopWarning& finding : findings) PrintFinding(finding);
+  // Scripts count the lines that a healthy cluster prints.
+  if (const std::optional<uint64_t> spare = SpareVoters(statuses)) {
+    std::fflush(stdout);
+    std::fprintf(stderr, "%s\n", registry::SpareVotersText(*spare).c_str());
+  }
 }
 
 }  // namespace

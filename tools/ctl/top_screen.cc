@@ -11,6 +11,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
+#include "registry/top/status_checks.h"
 #include "tools/ctl/screen_text.h"
 
 namespace raregistry::tools::registryctl {
@@ -131,7 +132,14 @@ class ScreenLayout {
                              "`cluster` permission."),
                         kFirstNoticeRank});
     }
-    for (const registry::TopTable& table : summary.tables) AddTable(table);
+    for (const registry::TopTable& table : summary.tables) {
+      AddTable(table);
+      const auto* spare = std::get_if<uint64_t>(&summary.spare_voters);
+      if (table.name == "nodes" && spare != nullptr) {
+        parts_.push_back(
+            {Wrap(registry::SpareVotersText(*spare)), kFirstNoticeRank});
+      }
+    }
   }
 
   std::vector<std::string> Lines() {
