@@ -199,7 +199,11 @@ void ClientContract::OnDone(const registry::CallDone& done, bool canceled) {
   const bool unsupported =
       met_old_release_ && error == Error::kUnavailable &&
       registry::CauseOf(done.result).detail.ends_with("too old for this");
-  if (!call.must_succeed || canceled || unsupported ||
+  // Its search for a newer member has grown the back-off of the other calls.
+  if (unsupported) {
+    calm_->Disturb();
+  }
+  if (!call.must_succeed || canceled ||
       !calm_->Covers(call.began, Calm::kClientsSettleUs)) {
     return;
   }
