@@ -118,7 +118,11 @@ class LettersWorkload : public ProgramWorkload {
     const registry::ClusterTime now =
         std::max(host_->cluster->replica(*leader)->node().cluster_time(),
                  host_->cluster->WallTime() + raft::Micros(-kThreeDaysUs / 2));
-    const int64_t gap_us = (due - now).value();
+    int64_t gap_us = (due - now).value();
+    // The median may be the extrapolated clock of a lost voter, which no skip
+    // moves. The slower clocks must then pass that clock.
+    if (std::exchange(skips_for_, due) != due) skips_ = 0;
+    if (++skips_ > 40) gap_us = std::max(gap_us, kThreeDaysUs);
     host_->cluster->AdvanceWallClocks(raft::Micros(
         gap_us > 2 * kThreeDaysUs ? gap_us - kThreeDaysUs
                                   : std::max<int64_t>(gap_us, 5'000'000)));
@@ -129,6 +133,8 @@ class LettersWorkload : public ProgramWorkload {
   HttpProgram* const sender_;
   uint64_t recoveries_ = 0;
   Instant next_skip_;
+  registry::ClusterTime skips_for_;
+  uint32_t skips_ = 0;
 };
 
 const bool kLettersWorkload = RegisterWorkload(
