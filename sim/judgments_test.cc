@@ -82,7 +82,7 @@ TEST_F(JudgmentsTest, ARuleThatNeverJudgesIsIdleInItsOwnProfile) {
 }
 
 TEST_F(JudgmentsTest, TheRulesOfTheWorkloadsJudge) {
-  for (uint64_t seed = 1; seed <= 40; ++seed) {
+  for (uint64_t seed = 1; seed <= 60; ++seed) {
     const SimulationResult result = Simulate(
         DrawWorld(kMixedWorld, {.seed = seed}), {.counts_judgments = true});
     for (const Violation& violation : result.violations) {

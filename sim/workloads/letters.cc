@@ -5,6 +5,7 @@
 #include "sim/workloads/limits/letters.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "sim/clients/program_workload.h"

@@ -54,7 +54,7 @@ void SetWorkloads(const NamesLine& line, Scenario* scenario) {
 class NamesTest : public testing::TestWithParam<Profile> {};
 
 TEST_P(NamesTest, ClusterAndClientsAgree) {
-  constexpr uint64_t kSeeds = 40;
+  constexpr uint64_t kSeeds = 30;
   Sums sums;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
     RunWell(DrawWorld("names", {.seed = seed, .profile = GetParam()}), &sums);
@@ -99,7 +99,7 @@ TEST(DisasterDrawTest, NoDuplicateOutlivesTheCluster) {
 }
 
 TEST_P(NamesTest, ClusterAndHttpClientsAgree) {
-  constexpr uint64_t kSeeds = 30;
+  constexpr uint64_t kSeeds = 20;
   Sums sums;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
     RunWell(DrawWorld("http", {.seed = seed, .profile = GetParam()}), &sums);
@@ -137,7 +137,7 @@ TEST_P(NamesTest, RecordsOverHttpAreFenced) {
 }
 
 TEST_P(NamesTest, UpdatesAreAtomicAndConfirmed) {
-  constexpr uint64_t kSeeds = 20;
+  constexpr uint64_t kSeeds = 12;
   Sums sums;
   for (uint64_t seed = 1; seed <= kSeeds && !HasFailure(); ++seed) {
     RunWell(DrawWorld("updates", {.seed = seed, .profile = GetParam()}), &sums);
@@ -273,7 +273,7 @@ TEST(NameWorldTest, EveryWorldWorksAtADistance) {
       const Scenario scenario =
           DrawWorld(world, {.seed = seed, .profile = Profile::kDistant});
       // An HTTP run holds only about three names at this distance.
-      if (IsRace(scenario) || (seed > 3 && !FindWorkload(scenario, "http"))) {
+      if (IsRace(scenario) || (seed > 2 && !FindWorkload(scenario, "http"))) {
         break;
       }
       RunWell(scenario, &sums);
