@@ -126,6 +126,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # The nodes' names have four dots. By default, each lookup would try all search domains first.
+      dnsConfig: {options: [{name: ndots, value: "4"}]}
       # On SIGTERM, a leader transfers its leadership before it exits.
       terminationGracePeriodSeconds: 30
       securityContext:

@@ -56,6 +56,8 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
+      # The nodes' names have four dots. By default, each lookup would try all search domains first.
+      dnsConfig: {options: [{name: ndots, value: "4"}]}
       # On SIGTERM, the program drains its actors, and then its node transfers any leadership.
       terminationGracePeriodSeconds: 60
       securityContext:

@@ -148,7 +148,8 @@ class Update:
         silent = all("error" in answer for answer in status["endpoints"])
         for member, answer in zip(own["members"], status["endpoints"]):
             if member["node"] == own["node"] and "error" in answer:
-                if ready or silent:
+                # On some networks, a pod cannot reach its own Service.
+                if silent or (ready and answer["error"] == "permission_denied"):
                     return no_status(name, answer)
         if not ready and own["node"] in status["stalled_voters"]:
             return None

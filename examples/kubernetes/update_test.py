@@ -28,6 +28,7 @@ class UpdateTest(unittest.TestCase):
         self.stalled: list[str] = []
         self.denied = ""  # the error of a status
         self.local_access = False  # despite that error
+        self.reaches_own_service = True
         self.executed: list[tuple[tuple[str, ...], str]] = []
         self.enterContext(mock.patch.dict("os.environ", clear=True))
         clock = mock.Mock(monotonic=lambda: self.now, sleep=self.sleep)
@@ -90,6 +91,9 @@ class UpdateTest(unittest.TestCase):
             else {"error": denied or "unavailable", "detail": "no response"}
             for node in nodes
         ]
+        if not self.reaches_own_service and len(nodes) > 1:
+            own = nodes.index(f"n{ordinal + 1}")
+            endpoints[own] = {"error": "unavailable", "detail": "no response"}
         return {"endpoints": endpoints, "stalled_voters": self.stalled}
 
     def item(self, n: int) -> dict[str, Any]:
@@ -199,6 +203,10 @@ class UpdateTest(unittest.TestCase):
         self.stops("raregistry-0 would cost the majority", [])
         self.stalled = ["n1"]
         self.stops("would cost the majority", [0])
+
+    def test_pods_need_not_reach_their_own_services(self) -> None:
+        self.reaches_own_service = False
+        self.test_each_pod_is_replaced_once()
 
     def test_a_single_node_is_replaced(self) -> None:
         del self.pods[1:], self.members["n2"], self.members["n3"]
