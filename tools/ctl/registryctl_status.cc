@@ -1,4 +1,6 @@
 // registryctl status: every endpoint's own view of itself and the cluster.
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
@@ -147,10 +149,14 @@ void PrintAsTable(const std::vector<Answer>& answers,
   }
   PrintTable(rows);
   for (const TopWarning& finding : findings) PrintFinding(finding);
-  // Scripts count the lines that a healthy cluster prints.
-  if (const std::optional<uint64_t> spare = SpareVoters(statuses)) {
-    std::fflush(stdout);
-    std::fprintf(stderr, "%s\n", registry::SpareVotersText(*spare).c_str());
+  // Scripts expect only the table from a healthy cluster.
+  const std::optional<uint64_t> spare = SpareVoters(statuses);
+  const bool learner_matters =
+      spare == 0U && std::ranges::any_of(statuses, [&](const auto& one) {
+        return one.status != nullptr && IsLearner(statuses, one.status->node);
+      });
+  if (spare.has_value() && (learner_matters || isatty(STDOUT_FILENO) == 1)) {
+    std::printf("%s\n", registry::SpareVotersText(*spare).c_str());
   }
 }
 
