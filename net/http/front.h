@@ -15,7 +15,7 @@
 #include "net/http/duration_histogram.h"
 #include "net/http/node_health.h"
 #include "registry/client/cluster_ids.h"
-#include "registry/top/http_load.h"
+#include "registry/meters/http_load.h"
 
 namespace raregistry::net {
 

@@ -12,8 +12,8 @@
 #include "raft/base/types.h"
 #include "registry/http_api/request.h"
 #include "registry/http_api/response.h"
-#include "registry/top/failure_meter.h"
-#include "registry/top/http_load.h"
+#include "registry/meters/failure_meter.h"
+#include "registry/meters/http_load.h"
 
 namespace raregistry::net {
 

@@ -9,7 +9,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "net/runtime/event_loop.h"
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 
 namespace raregistry::net {
 namespace {

@@ -16,8 +16,8 @@
 #include "net/server/session_log.h"
 #include "net/tls/log_text.h"
 #include "raft/base/types.h"
+#include "registry/meters/http_load.h"
 #include "registry/replica/replica.h"
-#include "registry/top/http_load.h"
 
 namespace raregistry::net {
 

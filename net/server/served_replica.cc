@@ -2,7 +2,7 @@
 
 #include <chrono>
 
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 #include "registry/protocol/counters.h"
 
 namespace raregistry::net {

@@ -29,8 +29,8 @@
 #include "net/server/trace_file.h"
 #include "net/server/wall_clock.h"
 #include "raft/founding/enrollment.h"
+#include "registry/meters/node_meter.h"
 #include "registry/replica/replica.h"
-#include "registry/top/node_meter.h"
 
 namespace raregistry::net {
 

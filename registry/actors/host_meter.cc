@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 
 namespace raregistry::registry {
 namespace {

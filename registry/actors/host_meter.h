@@ -10,9 +10,9 @@
 #include <string_view>
 
 #include "registry/actors/host_condition.h"
-#include "registry/top/call_meter.h"
-#include "registry/top/call_source.h"
-#include "registry/top/ranking.h"
+#include "registry/meters/call_meter.h"
+#include "registry/meters/call_source.h"
+#include "registry/meters/ranking.h"
 
 namespace raregistry::registry {
 

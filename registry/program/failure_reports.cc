@@ -3,8 +3,8 @@
 #include <vector>
 
 #include "raft/base/digest.h"
-#include "raregistry/registry/top/top.pb.h"
-#include "registry/top/ranking.h"
+#include "raregistry/registry/meters/top.pb.h"
+#include "registry/meters/ranking.h"
 
 namespace raregistry::registry {
 namespace {

@@ -8,8 +8,8 @@
 
 #include "raft/base/types.h"
 #include "registry/client/client.h"
+#include "registry/meters/call_meter.h"
 #include "registry/program/servers.h"
-#include "registry/top/call_meter.h"
 
 namespace raregistry::registry {
 

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 #include "registry/node/testing/node_harness.h"
 #include "registry/program/program.h"
 

@@ -9,7 +9,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/base/types.h"
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 #include "registry/client/trouble_text.h"
 #include "registry/wire/command_codec.h"
 

@@ -97,7 +97,7 @@ struct StatusRequest {
   static constexpr std::string_view kName = "StatusRequest";
   bool save_recording = false;
   std::optional<FetchRequest> fetch = std::nullopt;  // not with save_recording
-  // See registry/top/top.proto. The node's core ignores these two, so digests
+  // See registry/meters/top.proto. The node's core ignores these two, so digests
   // and checkpoints omit them, and traces of releases without them replay.
   bool top = false;
   std::string host_report = {};

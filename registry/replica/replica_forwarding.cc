@@ -11,7 +11,7 @@
 // client's connection, and the client retries.
 //
 // Any node relays a status request to any other member in the same way, for a
-// viewer that reaches only one node (registry/top/FORMAT.md).
+// viewer that reaches only one node (registry/meters/FORMAT.md).
 #include <algorithm>
 #include <string>
 #include <utility>

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "registry/meters/call_source.h"
+#include "registry/meters/legacy_fields.h"
 #include "registry/text/members.h"
-#include "registry/top/call_source.h"
-#include "registry/top/legacy_fields.h"
 
 namespace raregistry::registry {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 #include "registry/top/failure_view.h"
 #include "registry/top/member_report.h"
 

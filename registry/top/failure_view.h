@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 #include "registry/protocol/error.h"
 
 namespace raregistry::registry {

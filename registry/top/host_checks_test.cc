@@ -1,8 +1,8 @@
 #include <string>
 
 #include "gtest/gtest.h"
-#include "registry/top/call_source.h"
-#include "registry/top/legacy_fields.h"
+#include "registry/meters/call_source.h"
+#include "registry/meters/legacy_fields.h"
 #include "registry/top/summary_fixture.h"
 
 namespace raregistry::registry {

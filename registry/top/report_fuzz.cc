@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "raft/base/check.h"
+#include "registry/meters/caller_reports.h"
+#include "registry/meters/host_reports.h"
 #include "registry/text/utf8.h"
-#include "registry/top/caller_reports.h"
 #include "registry/top/failure_view.h"
-#include "registry/top/host_reports.h"
 #include "registry/top/summary.h"
 
 namespace raregistry::registry {

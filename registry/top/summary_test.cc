@@ -3,7 +3,7 @@
 #include <limits>
 
 #include "gtest/gtest.h"
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 #include "registry/protocol/counters.h"
 #include "registry/top/summary_fixture.h"
 

@@ -11,11 +11,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "registry/meters/recent_events.h"
 #include "registry/text/plain_detail.h"
 #include "registry/text/utf8.h"
 #include "registry/top/checks.h"
 #include "registry/top/figures_text.h"
-#include "registry/top/recent_events.h"
 
 namespace raregistry::registry {
 namespace {

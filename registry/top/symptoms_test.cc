@@ -8,9 +8,9 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "registry/meters/failure_meter.h"
+#include "registry/meters/node_meter.h"
 #include "registry/replica/testing/replica_harness.h"
-#include "registry/top/failure_meter.h"
-#include "registry/top/node_meter.h"
 #include "registry/top/summary.h"
 
 namespace raregistry::registry {

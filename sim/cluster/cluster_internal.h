@@ -14,12 +14,12 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "registry/meters/node_meter.h"
 #include "registry/ports/ports.h"
 #include "registry/recovery/rival_check.h"
 #include "registry/replica/replay_checks.h"
 #include "registry/replica/replica.h"
 #include "registry/replica/secret_hider.h"
-#include "registry/top/node_meter.h"
 #include "sim/cluster/addresses.h"
 #include "sim/cluster/cluster.h"
 #include "sim/cluster/node_recorder.h"

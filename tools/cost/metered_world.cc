@@ -10,8 +10,8 @@
 #include "net/setup/memory_limit.h"
 #include "net/tls/secrets.h"
 #include "raft/base/check.h"
+#include "registry/meters/node_meter.h"
 #include "registry/replica/replica.h"
-#include "registry/top/node_meter.h"
 #include "registry/wire/command_codec.h"
 #include "tools/cost/meter.h"
 

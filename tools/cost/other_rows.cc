@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "raft/base/check.h"
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 #include "registry/protocol/record_patch.h"
 #include "tools/cost/rows.h"
 

@@ -607,8 +607,8 @@ BUGS = [
          "neighbor_keeps_calls"),
 
     # The warnings of `registryctl top`.
-    _bug("incidents/successes_prolong_failures", "//registry/top:call_meter.cc", "warnings_end"),
-    _bug("incidents/thrown_errors_weigh_nothing", "//registry/top:call_meter.cc",
+    _bug("incidents/successes_prolong_failures", "//registry/meters:call_meter.cc", "warnings_end"),
+    _bug("incidents/thrown_errors_weigh_nothing", "//registry/meters:call_meter.cc",
          "failures_are_diagnosed"),
 
     # The threads of the client library.

@@ -47,7 +47,7 @@ _PRECOMPILED = {
 # The libraries with bugs that do not have the name of their package.
 _LIBRARIES = {
     "//net/library": "//net/library:without_member",
-    "//registry/top": "//registry/top:call_meter",
+    "//registry/meters": "//registry/meters:call_meter",
 }
 
 # The tags of a test that builds planted bugs. Only .ci/run needs to wait for these.

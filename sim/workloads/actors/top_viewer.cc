@@ -4,7 +4,7 @@
 #include <string>
 #include <variant>
 
-#include "raregistry/registry/top/top.pb.h"
+#include "raregistry/registry/meters/top.pb.h"
 
 namespace raregistry::sim {
 
