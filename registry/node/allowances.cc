@@ -117,7 +117,7 @@ void Allowances::Update(const LeaderView& view, const std::string& name) {
   // Two hosts may have crashed together with the previous leader, and one of
   // those crashes may have been counted by now.
   const auto is_silent = [&](const auto& taker) {
-    return !view.leases.HeardAsLeader(taker.first) &&
+    return !view.has_heard(taker.first) &&
            (view.legacy_scheduling || !type.hosts.contains(taker.first));
   };
   const bool one_is_counted =
@@ -177,7 +177,7 @@ void Allowances::ChooseOnlyHost(const LeaderView& view, Revision id,
 void Allowances::UpdateReservations(const LeaderView& view) {
   const StateMachine& state = view.state;
   if (!std::exchange(inherited_, true)) {
-    const raft::Time since = view.leases.leading_since();
+    const raft::Time since = view.leading_since;
     for (Revision id = state.messages().TypeAfter(Revision()); id != Revision();
          id = state.messages().TypeAfter(id)) {
       for (const auto& [session, counts] : TakersIn(state, id)) {
@@ -279,9 +279,8 @@ raft::Time Allowances::BusyUntil(const LeaderView& view,
        id = store.TypeAfter(id)) {
     if (!store.TakersOf(id).contains(session)) continue;
     const Host* host = Find(view.state.NameOf(id), session);
-    const raft::Time took =
-        std::max(view.leases.leading_since(),
-                 host == nullptr ? raft::Time() : host->took);
+    const raft::Time took = std::max(
+        view.leading_since, host == nullptr ? raft::Time() : host->took);
     until = std::max(until, took + kLongCrashWait);
   }
   return until;
@@ -344,7 +343,7 @@ SessionId Allowances::Reserve(const LeaderView& view, const std::string& name) {
 }
 
 void Allowances::Prune(const LeaderView& view) {
-  if (view.now < prune_at_ || !view.leases.leading()) return;
+  if (view.now < prune_at_ || !view.leading) return;
   prune_at_ = view.now + kShortCrashWait;
   for (auto type = types_.begin(); type != types_.end();) {
     const bool exists = view.state.CreatedOf(type->first).has_value();

@@ -11,11 +11,11 @@
 #include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <string>
 
 #include "raft/raft.h"
-#include "registry/node/leases.h"
 #include "registry/state/state_machine.h"
 
 namespace raregistry::registry {
@@ -27,7 +27,9 @@ inline constexpr raft::Duration kOldHostPatience = raft::Millis(10'000);
 struct LeaderView {
   const StateMachine& state;
   const raft::Raft& raft;
-  const Leases& leases;
+  bool leading;  // The node has applied an entry of its own term as leader.
+  raft::Time leading_since;
+  std::function<bool(SessionId)> has_heard;  // see Leases::HeardAsLeader
   raft::Time now;
   ClusterTime cluster_now;
   bool clock_settled = true;
@@ -70,8 +72,8 @@ class Allowances {
   // A type is identified by its name, because hosts ask before it exists.
   void OnAsked(const DueActors& asked, raft::Time now);
   void OnAnswered(const DueActors& asked, raft::Time now);
-  // Returns the stamp for a Take that enters the log now. Requires that the
-  // leases are leading.
+  // Returns the stamp for a Take that enters the log now. Requires
+  // `view.leading`.
   Allowance OnTake(const LeaderView& view, const std::string& type,
                    SessionId session);
   // Must precede Judge whenever the state or the time has changed.

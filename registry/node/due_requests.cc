@@ -305,7 +305,7 @@ class DueRequests::Examination {
     const raft::Duration waited =
         view_.cluster_now - std::max(first.waits_since(), first.served);
     return std::min(raft::Duration(std::abs(waited.value())),
-                    view_.now - view_.leases.leading_since());
+                    view_.now - view_.leading_since);
   }
 
   void Urge(const ActorMessage& first) {
@@ -477,7 +477,7 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
     if (type.waiting.empty()) continue;
     const Revision id = state.CreatedOf(name).value_or(Revision());
     if (!view.clock_settled) type.rest_until = view.now + kOfferTime;
-    if (!state.messages().Has(id) || !view.leases.leading()) {
+    if (!state.messages().Has(id) || !view.leading) {
       type.examine_at = raft::Time::Never();
     } else if (view.now < type.rest_until) {
       type.examine_at = changed ? type.rest_until
@@ -493,7 +493,7 @@ std::vector<DueRequests::Request> DueRequests::TakeAnswered(const View& view) {
     }
     TakeFinished(view, &type, &answered);
     for (Request& request : type.waiting) {
-      if (view.leases.leading() && !state.HasSession(request.asked.session)) {
+      if (view.leading && !state.HasSession(request.asked.session)) {
         request.until = std::min(request.until, view.now + kEndedSessionWait);
       }
       deadline_ = std::min({deadline_, request.until, type.examine_at});
@@ -520,8 +520,7 @@ std::vector<DueRequests::Request> DueRequests::TakeAll() {
 }
 
 std::string DueRequests::Explain(const View& view, const std::string& type) {
-  if (!view.leases.leading() ||
-      !view.state.messages().Has(view.state.TypeOf(type))) {
+  if (!view.leading || !view.state.messages().Has(view.state.TypeOf(type))) {
     return "";
   }
   std::vector<SessionId> asking;

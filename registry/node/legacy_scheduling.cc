@@ -9,32 +9,6 @@
 #include "registry/node/watch_service.h"
 
 namespace raregistry::registry {
-namespace {
-
-// Release 1.4 ignored the open deliveries.
-raft::Duration LegacyLongestWait(const MessageStore& store, Revision type,
-                                 ClusterTime now) {
-  constexpr size_t kSample = 256;
-  raft::Duration longest(0);
-  if (!store.Has(type)) return longest;
-  for (size_t line = 0; line < MessageStore::kTaken; ++line) {
-    size_t seen = 0;
-    for (const auto& [position, actor] :
-         store.ActorsIn(type, static_cast<MessageStore::Line>(line))) {
-      if (seen++ == kSample) break;
-      longest = std::max(longest, now - actor.first->waits_since());
-    }
-  }
-  return longest;
-}
-
-}  // namespace
-
-void Node::LegacyAdjustTotals(Revision type, MessagePage* page) const {
-  page->totals.sent_in_future = 0;
-  page->totals.longest_wait =
-      LegacyLongestWait(state_.messages(), type, page->now);
-}
 
 void Node::LegacyFreeEnded(uint64_t applied) {
   const uint64_t most = behavior().frees_names_in_steps()

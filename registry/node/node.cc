@@ -85,7 +85,7 @@ void Node::Step(const Event& event, Effects* effects) {
             access_.Drop(closed.connection);
             backlog_.Drop(closed.connection);
             watches_.Drop(closed.connection);
-            due_.Drop(closed.connection, now_);
+            messages_.Drop(closed.connection, now_);
             backups_.Drop(closed.connection);
             if (closed.ended) links_.Ended(closed.connection, now_);
           },
@@ -114,7 +114,10 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const PeerLife& peer) {
             ended_lives_.Note(peer.life, peer.ended, now_);
           },
-          [&](const ClockReading& one) { OnClockReading(one, effects); },
+          [&](const ClockReading& one) {
+            messages_.OnClockReading(one.node, one.time, raft_, now_);
+            if (one.node == config_.raft.self) SendClock(effects);
+          },
           [&](const ClientKnown& known) {
             access_.SetCaller(known.connection, known.caller);
           },
@@ -206,7 +209,7 @@ void Node::OnRoleMoved(Effects* effects) {
     AbandonPending(effects);
     // A keep-alive may wait for an entry of ours that is never committed.
     FailReads(reads_.TakeKeepAlives(), effects);
-    for (const DueRequests::Request& request : due_.TakeAll()) {
+    for (const DueRequests::Request& request : messages_.TakeAll()) {
       Answer(request.connection, request.id, NotLeader(), effects);
     }
     leases_.StopLeading();
@@ -297,8 +300,8 @@ void Node::OnFlush(Effects* effects) {
   }
   FreeEnded();
   AnswerWatchers(effects);
-  if (!clock_.exchanges()) SendClock(effects);
-  if (due_.IsDue(state_, now_)) AnswerDue(effects);
+  if (!messages_.clock().exchanges()) SendClock(effects);
+  if (messages_.HasWork(state_, now_)) messages_.Flush(MessageContext(effects));
   GoOnWithSnapshot(effects);
   TellStateMarks(effects);
   budget_.EndTurn();
@@ -330,7 +333,7 @@ raft::Time Node::NextDeadline() const {
        ClosesSessions() ? links_.NextDeadline() : raft::Time::Never()});
   return std::min(
       {deadline, snapshots_.NextDeadline(), SnapshotHoldEnd(),
-       due_.NextDeadline(),
+       messages_.NextDeadline(),
        transfers_.empty() ? raft::Time::Never() : transfers_until_,
        changes_.empty() ? raft::Time::Never() : changes_.front().until});
 }
@@ -367,6 +370,42 @@ Failure Node::NotLeader() const {
     failure.detail = std::string(kNotMember);
   }
   return failure;
+}
+
+LeaderView Node::leader_view() const {
+  return {.state = state_,
+          .raft = raft_,
+          .leading = leases_.leading(),
+          .leading_since = leases_.leading_since(),
+          .has_heard =
+              [this](SessionId id) { return leases_.HeardAsLeader(id); },
+          .now = now_,
+          .cluster_now = cluster_time(),
+          .clock_settled = messages_.clock().IsSettled(now_),
+          .legacy_scheduling = legacy_scheduling(),
+          .batch_items = config_.limits.batch_items};
+}
+
+MessageService::Context Node::MessageContext(Effects* effects) {
+  return {.view = leader_view(),
+          .access = access_,
+          .permissions = permissions(),
+          .requests_max = config_.limits.watchers,
+          .cluster_full =
+              [this] { return memory_.RecordsAreFull(memory_use()); },
+          .respond = [this, effects](ConnectionId connection, uint64_t request,
+                                     ResponseBody&& body) {
+            Answer(connection, request, std::move(body), effects);
+          }};
+}
+
+void Node::SendClock(Effects* effects) {
+  const std::optional<ClusterTime> own =
+      messages_.ShareClock(raft_, state_, now_);
+  if (!own.has_value()) return;
+  for (const raft::Peer& peer : raft_.peers()) {
+    effects->emplace_back(SendClockReading{peer.id, *own});
+  }
 }
 
 NodeSizes Node::sizes() const {
@@ -423,8 +462,8 @@ void Node::AddNonzeroCounters(StatusReply* status) const {
     add(counters::kMessagesSentInFuture, all.sent_in_future);
   }
   if (cautious) add(counters::kMessagesCautious, 1);
-  if (clock_.skew() > kClockSkewTolerated) {
-    add(counters::kClockSkewMs, clock_.skew().value() / 1'000);
+  if (const auto skew = messages_.clock().skew(); skew > kClockSkewTolerated) {
+    add(counters::kClockSkewMs, skew.value() / 1'000);
   }
   add(counters::kDiskStalled, raft_.stall() == raft::Stall::kSyncOverdue);
   for (const raft::NodeId member : raft_.StalledMembers()) {

@@ -30,14 +30,13 @@
 #include "registry/node/audit.h"
 #include "registry/node/backups.h"
 #include "registry/node/catch_up_log.h"
-#include "registry/node/cluster_clock.h"
-#include "registry/node/due_requests.h"
 #include "registry/node/ended_lives.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
 #include "registry/node/log_memory.h"
 #include "registry/node/lost_sessions.h"
 #include "registry/node/memory_limits.h"
+#include "registry/node/message_service.h"
 #include "registry/node/node_config.h"
 #include "registry/node/node_io.h"
 #include "registry/node/pending_load.h"
@@ -143,7 +142,7 @@ class Node {
   size_t watchers() const { return watches_.size(); }
   const Limits& limits() const { return config_.limits; }
   Room room() const { return room_; }
-  ClusterTime cluster_time() const { return clock_.Read(now_); }
+  ClusterTime cluster_time() const { return messages_.clock().Read(now_); }
   NodeLoad load() const {
     return {.commands = batch_.size() + pending_.size(),
             .reads = reads_.size() + backlog_.size(),
@@ -199,8 +198,9 @@ class Node {
     f(transfer_asked_, transfers_, transfers_until_, change_asked_, changes_,
       applied_in_turn_, snapshots_, backups_, room_, memory_, early_,
       comparison_, states_disputed_, counters_, access_, mark_soon_, admission_,
-      catch_up_log_, load_, clock_, due_, backlog_, reads_put_off_,
-      ended_lives_, removals_);
+      catch_up_log_, load_);
+    messages_.EachField(f);
+    f(backlog_, reads_put_off_, ended_lives_, removals_);
   }
 
  private:
@@ -294,6 +294,9 @@ class Node {
   AccessControl::View permissions() const {
     return {raft_, state_, accounts_seen_};
   }
+  LeaderView leader_view() const;
+  MessageService::Context MessageContext(Effects* effects);
+  void SendClock(Effects* effects);
 
   // node_commands.cc: commands, from request to reply; expiry.
   void OnCommand(ConnectionId connection, uint64_t request,
@@ -350,17 +353,6 @@ class Node {
   void FollowChanges();
   void AnswerWatchers(Effects* effects);
   void NoteLeader();
-
-  // node_messages.cc: durable messages.
-  void OnClockReading(const ClockReading& reading, Effects* effects);
-  void SendClock(Effects* effects);
-  void OnDue(ConnectionId connection, uint64_t request, const DueActors& asked,
-             Effects* effects);
-  LeaderView leader_view() const;
-  Allowance AllowanceFor(ConnectionId connection, SessionId host,
-                         const TakeMessages& take);
-  void AnswerDue(Effects* effects);
-  void AddMessageTotals(const ListMessages& asked, MessagePage* page) const;
 
   // node_room.cc: a disk, or a memory, that is full.
   void OnRoomTried(const RoomTried& tried, Effects* effects);
@@ -430,7 +422,6 @@ class Node {
   // legacy_scheduling.cc: only to imitate releases before 1.5.
   bool legacy_scheduling() const { return !behavior().budgets_turns(); }
   void LegacyFreeEnded(uint64_t applied);
-  void LegacyAdjustTotals(Revision type, MessagePage* page) const;
 
   NodeConfig config_;
   raft::Raft raft_;
@@ -466,8 +457,7 @@ class Node {
   PendingReads reads_;
   bool reads_put_off_ = false;  // some are due, and wait for the next turn
   ReadBacklog backlog_;
-  ClusterClock clock_;
-  DueRequests due_;
+  MessageService messages_;
 
   WatchService watches_{config_.limits, behavior()};
   // The last change of accounts in the log while it is not applied yet

@@ -72,10 +72,9 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
       batch_changes_accounts_ || accounts_seen_ > state_.applied();
   const Room room =
       room_ == Room::kEnough && CannotFreeLog() ? Room::kShort : room_;
-  const Admission::View view{config_, raft_,           state_,
-                             access_, clock_,          load_,
-                             memory_, room,            leases_.leading(),
-                             now_,    accounts_pending};
+  const Admission::View view{
+      config_, raft_, state_, access_, messages_.clock(), load_, memory_, room,
+      leases_.leading(), now_, accounts_pending};
   Admission::Candidate candidate{connection, body.command};
   Command& command = candidate.command;
   Failure failure = admission_.CheckContent(view, &candidate);
@@ -84,7 +83,8 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
       {connection, command.session, OperationName(command.operation)});
   if (failure.error == Error::kOk) {
     if (const auto* take = std::get_if<TakeMessages>(&command.operation)) {
-      candidate.allowance = AllowanceFor(connection, command.session, *take);
+      candidate.allowance = messages_.OnTake(
+          connection, command.session, take->registry, MessageContext(effects));
     }
     failure = admission_.Admit(view, &candidate, count_opening);
   }

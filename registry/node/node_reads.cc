@@ -24,7 +24,8 @@ void Node::OnRead(ConnectionId connection, uint64_t request,
     return OnChanges(connection, request, *changes, body.identities, effects);
   }
   if (const auto* due = std::get_if<DueActors>(&body.operation)) {
-    return OnDue(connection, request, *due, effects);
+    if (!is_leader()) return Answer(connection, request, NotLeader(), effects);
+    return messages_.OnDue(connection, request, *due, MessageContext(effects));
   }
   if (const auto* backup = std::get_if<Backup>(&body.operation);
       backup != nullptr && backup->snapshot != raft::EntryId()) {
@@ -69,7 +70,8 @@ ReadReply Node::ReadFor(const WaitingRead& read) const {
   ReadReply reply = access_.Read(state_, read.connection, operation,
                                  read.identities, limits().page_bytes);
   if (reply.messages.has_value()) {
-    AddMessageTotals(std::get<ListMessages>(operation), &*reply.messages);
+    MessageService::AddTotals(leader_view(), std::get<ListMessages>(operation),
+                              &*reply.messages);
   }
   reply.call_denied = reply.hosts.empty() && !reply.registrations.empty() &&
                       behavior().states_causes() &&
