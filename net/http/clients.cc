@@ -16,7 +16,7 @@ namespace {
 constexpr uint64_t kClusterClientBytes = 8 << 10;
 constexpr raft::Duration kEvictEvery = raft::Millis(1'000);
 // The leader recognizes a relay session by this life, and opens it even if the
-// account is at its quota (registry/node/quotas.cc).
+// account is at its quota (registry/node/access/quotas.cc).
 constexpr char kRelaySessionLife[] = "http-relay";
 constexpr std::string_view kNotConnectedYet =
     "this node is still connecting to the cluster for other accounts";

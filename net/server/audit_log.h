@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "raft/base/types.h"
-#include "registry/node/audit.h"
+#include "registry/node/access/audit.h"
 
 namespace raregistry::net {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "raft/base/limits.h"
-#include "registry/node/pending_permissions.h"
+#include "registry/node/access/pending_permissions.h"
 #include "registry/node/room_checks.h"
 #include "registry/protocol/rules.h"
 #include "registry/state/anonymous_sessions.h"

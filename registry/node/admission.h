@@ -11,12 +11,12 @@
 #include <optional>
 
 #include "raft/raft.h"
-#include "registry/node/access_control.h"
-#include "registry/node/cluster_clock.h"
+#include "registry/node/access/access_control.h"
+#include "registry/node/access/quotas.h"
 #include "registry/node/memory_limits.h"
+#include "registry/node/messages/cluster_clock.h"
 #include "registry/node/node_config.h"
 #include "registry/node/pending_load.h"
-#include "registry/node/quotas.h"
 #include "registry/protocol/protocol.h"
 #include "registry/state/state_machine.h"
 
@@ -53,7 +53,9 @@ class Admission {
     Allowance allowance = Allowance::kUnstamped;  // the caller's, for a Take
   };
 
-  explicit Admission(const NodeConfig& config) : quotas_(config) {}
+  explicit Admission(const NodeConfig& config)
+      : quotas_(config.raft, config.limits.requests_per_second,
+                config.limits.sessions_per_account) {}
 
   // Parses the payload, and checks what does not depend on the caller or on the
   // load. Both functions return kOk, or the refusal.

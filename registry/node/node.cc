@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "raft/base/check.h"
-#include "registry/node/pending_permissions.h"
+#include "registry/node/access/pending_permissions.h"
 #include "registry/protocol/counters.h"
 #include "registry/protocol/rules.h"
 

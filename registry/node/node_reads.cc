@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "registry/node/access/pending_permissions.h"
 #include "registry/node/node.h"
-#include "registry/node/pending_permissions.h"
 #include "registry/node/read_cost.h"
 #include "registry/protocol/rules.h"
 #include "registry/wire/command_codec.h"

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "raft/base/check.h"
+#include "registry/node/access/pending_permissions.h"
 #include "registry/node/kept_log.h"
 #include "registry/node/node.h"
-#include "registry/node/pending_permissions.h"
 
 namespace raregistry::registry {
 namespace {

@@ -9,7 +9,7 @@
 #include <optional>
 
 #include "raft/raft.h"
-#include "registry/node/access_control.h"
+#include "registry/node/access/access_control.h"
 #include "registry/node/node_config.h"
 #include "registry/protocol/protocol.h"
 #include "registry/scheduling/turn_budget.h"

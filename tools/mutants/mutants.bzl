@@ -33,6 +33,8 @@ _PRECOMPILED = {
     "//registry/enrollment": "protocol",
     "//registry/names": "client",
     "//registry/node": "protocol",
+    "//registry/node/access": "protocol",
+    "//registry/node/messages": "protocol",
     "//registry/past": "protocol",
     "//registry/program": "client",
     "//registry/recovery": "protocol",

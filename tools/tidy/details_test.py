@@ -64,7 +64,8 @@ def scan(paths: list[str]) -> set[str]:
     for path in paths:
         if not SKIPPED_FILES.search(os.path.basename(path)):
             source = pathlib.Path(path).read_text(encoding="utf-8")
-            lines |= {f"{os.path.dirname(path)} {one}" for one in strings_in(source)}
+            directory = re.sub(r"(?<=registry/node)/.*", "", os.path.dirname(path))
+            lines |= {f"{directory} {one}" for one in strings_in(source)}
     return lines
 
 

@@ -3,10 +3,10 @@
 #include <variant>
 
 #include "gtest/gtest.h"
-#include "registry/node/access_control.h"
+#include "registry/node/access/access_control.h"
+#include "registry/node/access/quotas.h"
 #include "registry/node/backups.h"
 #include "registry/node/pending_reads.h"
-#include "registry/node/quotas.h"
 #include "registry/node/snapshot_taker.h"
 
 namespace raregistry::registry {
@@ -234,9 +234,8 @@ TEST(AccessControl, ABurstOfRecordsLeavesRoomForAnAccountChange) {
 
 TEST(QuotaWindow, AWrongSecretSharesTheRateOfAnonymous) {
   const StateMachine state;
-  NodeConfig config;
-  config.limits.requests_per_second = 1;
-  Quotas quotas(config);
+  Quotas quotas(raft::Config(), /*requests_per_second=*/1,
+                /*sessions_per_account=*/0);
   EXPECT_TRUE(quotas.WithinRate(state, Revision(), raft::Time(0)));
   EXPECT_FALSE(quotas.WithinRate(state, std::nullopt, raft::Time(999'999)));
   EXPECT_TRUE(quotas.WithinRate(state, Revision(), raft::Time(1'000'000)));

@@ -1,10 +1,10 @@
-#include "registry/node/access_control.h"
+#include "registry/node/access/access_control.h"
 
 #include <string>
 #include <utility>
 
 #include "raft/base/limits.h"
-#include "registry/node/pending_permissions.h"
+#include "registry/node/access/pending_permissions.h"
 #include "registry/protocol/rules.h"
 #include "registry/wire/command_codec.h"
 

@@ -1,4 +1,4 @@
-#include "registry/node/message_service.h"
+#include "registry/node/messages/message_service.h"
 
 #include <algorithm>
 #include <utility>

@@ -1,4 +1,4 @@
-#include "registry/node/actor_work.h"
+#include "registry/node/access/actor_work.h"
 
 #include <algorithm>
 #include <array>

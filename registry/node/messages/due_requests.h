@@ -2,8 +2,8 @@
 // which actors to offer to which host. Each examination
 // reads the state, so no wake-up can be lost. An offer is only a hint, and the
 // state machine judges the TakeMessages that follows.
-#ifndef RAREGISTRY_REGISTRY_NODE_DUE_REQUESTS_H_
-#define RAREGISTRY_REGISTRY_NODE_DUE_REQUESTS_H_
+#ifndef RAREGISTRY_REGISTRY_NODE_MESSAGES_DUE_REQUESTS_H_
+#define RAREGISTRY_REGISTRY_NODE_MESSAGES_DUE_REQUESTS_H_
 
 #include <array>
 #include <cstddef>
@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "registry/node/allowances.h"
+#include "registry/node/messages/allowances.h"
 #include "registry/protocol/transport.h"
 #include "registry/state/state_machine.h"
 
@@ -96,4 +96,4 @@ class DueRequests {
 
 }  // namespace raregistry::registry
 
-#endif  // RAREGISTRY_REGISTRY_NODE_DUE_REQUESTS_H_
+#endif  // RAREGISTRY_REGISTRY_NODE_MESSAGES_DUE_REQUESTS_H_

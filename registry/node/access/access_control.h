@@ -1,8 +1,8 @@
 // AccessControl knows who is behind each connection. It signs commands, whose
 // permissions the state machine checks, and authorizes the requests that do not
 // enter the Raft log. It also collects the events for the audit log.
-#ifndef RAREGISTRY_REGISTRY_NODE_ACCESS_CONTROL_H_
-#define RAREGISTRY_REGISTRY_NODE_ACCESS_CONTROL_H_
+#ifndef RAREGISTRY_REGISTRY_NODE_ACCESS_ACCESS_CONTROL_H_
+#define RAREGISTRY_REGISTRY_NODE_ACCESS_ACCESS_CONTROL_H_
 
 #include <map>
 #include <optional>
@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "raft/raft.h"
-#include "registry/node/audit.h"
+#include "registry/node/access/audit.h"
 #include "registry/protocol/protocol.h"
 #include "registry/protocol/transport.h"
 #include "registry/state/state_machine.h"
@@ -84,4 +84,4 @@ class AccessControl {
 
 }  // namespace raregistry::registry
 
-#endif  // RAREGISTRY_REGISTRY_NODE_ACCESS_CONTROL_H_
+#endif  // RAREGISTRY_REGISTRY_NODE_ACCESS_ACCESS_CONTROL_H_

@@ -4,8 +4,8 @@
 // is lost because of a quota. An account with the permission `cluster` has no
 // quota, because it must be able to repair what a quota blocks. A host does not
 // pay for its callers (actor_work.h).
-#ifndef RAREGISTRY_REGISTRY_NODE_QUOTAS_H_
-#define RAREGISTRY_REGISTRY_NODE_QUOTAS_H_
+#ifndef RAREGISTRY_REGISTRY_NODE_ACCESS_QUOTAS_H_
+#define RAREGISTRY_REGISTRY_NODE_ACCESS_QUOTAS_H_
 
 #include <cstddef>
 #include <cstdint>
@@ -13,7 +13,7 @@
 #include <map>
 #include <optional>
 
-#include "registry/node/node_config.h"
+#include "raft/raft.h"
 #include "registry/protocol/protocol.h"
 #include "registry/state/state_machine.h"
 
@@ -32,7 +32,8 @@ class Quotas {
     std::function<uint64_t()> count_opening;
   };
 
-  explicit Quotas(const NodeConfig& config);
+  Quotas(const raft::Config& config, uint64_t requests_per_second,
+         uint64_t sessions_per_account);
 
   bool enabled() const {
     return requests_per_second_ > 0 || sessions_per_account_ > 0;
@@ -66,4 +67,4 @@ class Quotas {
 
 }  // namespace raregistry::registry
 
-#endif  // RAREGISTRY_REGISTRY_NODE_QUOTAS_H_
+#endif  // RAREGISTRY_REGISTRY_NODE_ACCESS_QUOTAS_H_

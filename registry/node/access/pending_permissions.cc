@@ -1,4 +1,4 @@
-#include "registry/node/pending_permissions.h"
+#include "registry/node/access/pending_permissions.h"
 
 #include <algorithm>
 #include <cstdint>

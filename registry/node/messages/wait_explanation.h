@@ -1,11 +1,11 @@
 // Tells an operator why the messages of a type wait.
-#ifndef RAREGISTRY_REGISTRY_NODE_WAIT_EXPLANATION_H_
-#define RAREGISTRY_REGISTRY_NODE_WAIT_EXPLANATION_H_
+#ifndef RAREGISTRY_REGISTRY_NODE_MESSAGES_WAIT_EXPLANATION_H_
+#define RAREGISTRY_REGISTRY_NODE_MESSAGES_WAIT_EXPLANATION_H_
 
 #include <string>
 #include <vector>
 
-#include "registry/node/allowances.h"
+#include "registry/node/messages/allowances.h"
 
 namespace raregistry::registry {
 
@@ -18,4 +18,4 @@ std::string ExplainWait(const LeaderView& view, const Allowances& allowances,
 
 }  // namespace raregistry::registry
 
-#endif  // RAREGISTRY_REGISTRY_NODE_WAIT_EXPLANATION_H_
+#endif  // RAREGISTRY_REGISTRY_NODE_MESSAGES_WAIT_EXPLANATION_H_

@@ -1,4 +1,4 @@
-#include "registry/node/due_requests.h"
+#include "registry/node/messages/due_requests.h"
 
 #include <algorithm>
 #include <cstdlib>
@@ -8,7 +8,7 @@
 #include <set>
 #include <utility>
 
-#include "registry/node/wait_explanation.h"
+#include "registry/node/messages/wait_explanation.h"
 
 namespace raregistry::registry {
 namespace {

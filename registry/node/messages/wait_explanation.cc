@@ -1,4 +1,4 @@
-#include "registry/node/wait_explanation.h"
+#include "registry/node/messages/wait_explanation.h"
 
 #include <algorithm>
 #include <optional>

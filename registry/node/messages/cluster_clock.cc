@@ -1,4 +1,4 @@
-#include "registry/node/cluster_clock.h"
+#include "registry/node/messages/cluster_clock.h"
 
 #include <algorithm>
 #include <vector>

@@ -1,7 +1,7 @@
 // MessageService makes a node's decisions about durable messages: what time it
 // is, and which hosts get work.
-#ifndef RAREGISTRY_REGISTRY_NODE_MESSAGE_SERVICE_H_
-#define RAREGISTRY_REGISTRY_NODE_MESSAGE_SERVICE_H_
+#ifndef RAREGISTRY_REGISTRY_NODE_MESSAGES_MESSAGE_SERVICE_H_
+#define RAREGISTRY_REGISTRY_NODE_MESSAGES_MESSAGE_SERVICE_H_
 
 #include <cstdint>
 #include <functional>
@@ -9,9 +9,9 @@
 #include <string>
 #include <vector>
 
-#include "registry/node/access_control.h"
-#include "registry/node/cluster_clock.h"
-#include "registry/node/due_requests.h"
+#include "registry/node/access/access_control.h"
+#include "registry/node/messages/cluster_clock.h"
+#include "registry/node/messages/due_requests.h"
 #include "registry/protocol/protocol.h"
 
 namespace raregistry::registry {
@@ -72,4 +72,4 @@ class MessageService {
 
 }  // namespace raregistry::registry
 
-#endif  // RAREGISTRY_REGISTRY_NODE_MESSAGE_SERVICE_H_
+#endif  // RAREGISTRY_REGISTRY_NODE_MESSAGES_MESSAGE_SERVICE_H_

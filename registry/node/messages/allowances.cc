@@ -1,4 +1,4 @@
-#include "registry/node/allowances.h"
+#include "registry/node/messages/allowances.h"
 
 #include <algorithm>
 #include <utility>

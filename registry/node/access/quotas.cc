@@ -1,4 +1,4 @@
-#include "registry/node/quotas.h"
+#include "registry/node/access/quotas.h"
 
 #include <algorithm>
 #include <optional>
@@ -6,8 +6,8 @@
 #include <string_view>
 #include <variant>
 
-#include "registry/node/actor_work.h"
-#include "registry/node/pending_permissions.h"
+#include "registry/node/access/actor_work.h"
+#include "registry/node/access/pending_permissions.h"
 #include "registry/protocol/life.h"
 #include "registry/protocol/rules.h"
 
@@ -171,12 +171,13 @@ AccountId QuotaOwner(const StateMachine& state, std::optional<Revision> by) {
 
 }  // namespace
 
-Quotas::Quotas(const NodeConfig& config)
-    : requests_per_second_(config.limits.requests_per_second),
-      sessions_per_account_(config.limits.sessions_per_account),
-      current_rules_(HasAccessRulesOfVersion4(config.raft)),
+Quotas::Quotas(const raft::Config& config, uint64_t requests_per_second,
+               uint64_t sessions_per_account)
+    : requests_per_second_(requests_per_second),
+      sessions_per_account_(sessions_per_account),
+      current_rules_(HasAccessRulesOfVersion4(config)),
       exempts_actor_work_(requests_per_second_ > 0 &&
-                          config.raft.behavior.exempts_actor_work()) {}
+                          config.behavior.exempts_actor_work()) {}
 
 bool Quotas::OpensAnonymousSession(const StateMachine& state,
                                    const Command& command) {
