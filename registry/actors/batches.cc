@@ -115,7 +115,8 @@ bool Batches::Defer(HostedActor actor, const WaitingCall& call) {
   const ThreadShares::Claim& held = object.turn.claim;
   if (!object.status.deferred ||
       (turn.claim.tag < held.tag &&
-       (call.caller != held.caller || 2 * turn.claim.counted < held.counted))) {
+       (call.caller != held.caller || turn.claim.probe ||
+        2 * turn.claim.counted < held.counted))) {
     Enqueue(&host, actor->id, &object, turn);
   }
   SetWaiting(&host, &object, true);

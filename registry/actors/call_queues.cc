@@ -144,7 +144,9 @@ std::optional<WaitingCall> CallQueues::Peek(HostedActor actor, raft::Time now) {
                      first.caller(),
                      took,
                      now + (took.value_or(kBatchTime) + patience.value() / 2),
-                     first.call.deadline - first.arrived};
+                     first.call.deadline - first.arrived,
+                     !took.has_value() && !actor.type->load.HasTimed(
+                                              first.method, first.caller())};
 }
 
 // A caller's later requests must not run until it has seen the refusal:

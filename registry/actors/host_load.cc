@@ -58,6 +58,12 @@ raft::Duration HostLoad::FirstTime(size_t method, SessionId caller,
              : one.first_time;
 }
 
+bool HostLoad::HasTimed(size_t method, SessionId caller) const {
+  const auto& times = methods_[method].first_time_of;
+  const auto own = times.find(caller.value());
+  return own != times.end() && own->second != kOnlyShed;
+}
+
 void HostLoad::NoteFirstRun(size_t method, SessionId caller,
                             raft::Duration took) {
   const auto update = [took](raft::Duration* average) {

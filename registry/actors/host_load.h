@@ -30,6 +30,8 @@ class HostLoad {
   // caller's own calls decide, once one of them has run.
   raft::Duration FirstTime(size_t method, SessionId caller,
                            raft::Duration timeout) const;
+  // Whether FirstTime rests on a call of this caller.
+  bool HasTimed(size_t method, SessionId caller) const;
   raft::Duration commit_time() const { return commits_.usual(); }
   std::vector<MethodCounts> Counts() const;
 

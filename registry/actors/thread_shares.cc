@@ -85,7 +85,10 @@ ThreadShares::Claim ThreadShares::NewClaim(const WaitingCall& call,
   const uint64_t as_caller =
       (own.weight + counted + heavy * own.keys) * callers;
   const uint64_t as_last = ahead + counted + repeated * keys;
-  const uint64_t tag = clock_ + std::min({as_key, as_caller, as_last});
+  const bool probe = strained_ && call.untimed && probes_ == 0;
+  const uint64_t as_probe = probe ? counted * threads : UINT64_MAX;
+  const uint64_t tag =
+      clock_ + std::min({as_key, as_caller, as_last, as_probe});
   // The wait of a key that keeps making slow calls must not cause strain, which
   // would only prolong that wait.
   const bool pays = repeated > small;
@@ -98,7 +101,8 @@ ThreadShares::Claim ThreadShares::NewClaim(const WaitingCall& call,
               pays || (slow && forgiven) ? raft::Time::Never() : call.overdue,
           .slow = slow && !pays,
           .pays = pays,
-          .favored = forgiven || (slow && !strained_)};
+          .favored = forgiven || (slow && !strained_),
+          .probe = probe};
 }
 
 void ThreadShares::Add(const Claim& claim) {
@@ -107,6 +111,7 @@ void ThreadShares::Add(const Claim& claim) {
   ++caller.keys;
   total_weight_ += claim.counted;
   if (claim.slow) ++slow_;
+  if (claim.probe) ++probes_;
   if (claim.pays) paying_weight_ += claim.counted;
   if (claim.overdue != raft::Time::Never()) overdue_.insert(claim.overdue);
 }
@@ -117,6 +122,7 @@ void ThreadShares::Remove(const Claim& claim) {
   total_weight_ -= claim.counted;
   if (--busy->second.keys == 0) callers_.erase(busy);
   if (claim.slow) --slow_;
+  if (claim.probe) --probes_;
   if (claim.pays) paying_weight_ -= claim.counted;
   EraseOverdue(claim.overdue);
 }

@@ -15,6 +15,10 @@
 // there were more slow batches than threads. Otherwise large debts are
 // forgiven, and a slow batch counts as an average one if it leaves a thread for
 // the others. It then waits about as long as they do.
+//
+// Until a call of a new caller has run, its calls count with the method's
+// average time, which a greedy caller may have raised. Under strain, one such
+// call at a time is therefore a *probe*, which gets the share of one thread.
 #ifndef RAREGISTRY_REGISTRY_ACTORS_THREAD_SHARES_H_
 #define RAREGISTRY_REGISTRY_ACTORS_THREAD_SHARES_H_
 
@@ -57,6 +61,8 @@ struct WaitingCall {
   // The host is strained if the call has not run by then.
   raft::Time overdue = raft::Time::Never();
   raft::Duration timeout = {};
+  // Neither this actor nor this caller has run the method yet.
+  bool untimed = false;
 };
 
 class ThreadShares {
@@ -73,6 +79,7 @@ class ThreadShares {
     bool slow = false;                         // it counts in slow_
     bool pays = false;  // it waits far behind the others, because of its debt
     bool favored = false;  // under strain, its tag would be far higher
+    bool probe = false;
   };
   // The value of share_ at which a key has paid for its earlier batches.
   using PaidAt = raft::StrongNumber<struct PaidAtTag>;
@@ -120,6 +127,7 @@ class ThreadShares {
   uint64_t paying_weight_ = 0;                     // a part of that
   absl::flat_hash_map<uint64_t, Caller> callers_;  // never iterated
   size_t slow_ = 0;  // claims that are far slower than the average
+  size_t probes_ = 0;
   absl::btree_multiset<raft::Time> overdue_;  // of the claims
   raft::Time strained_until_;
   bool strained_ = false;

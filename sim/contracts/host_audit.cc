@@ -165,12 +165,14 @@ std::string HostAudit::WhyWrongShares(ActorHostId id) const {
   uint64_t total = 0;
   uint64_t paying = 0;
   size_t slow = 0;
+  size_t probes = 0;
   const auto add = [&](const ThreadShares::Claim& claim) {
     callers[claim.caller.value()].weight += claim.counted;
     ++callers[claim.caller.value()].keys;
     total += claim.counted;
     paying += claim.pays ? claim.counted : 0;
     slow += claim.slow;
+    probes += claim.probe;
   };
   ForEachObject(id, [&](const Activation&, const Batches::Object& one) {
     if (one.runs_calls) {
@@ -184,6 +186,7 @@ std::string HostAudit::WhyWrongShares(ActorHostId id) const {
   found.Compare("us of claims", shares.total_weight_, total);
   found.Compare("us of claims in debt", shares.paying_weight_, paying);
   found.Compare("slow claims", shares.slow_, slow);
+  found.Compare("probes", shares.probes_, probes);
   found.Compare("busy callers", shares.callers_.size(), callers.size());
   for (const auto& [session, rebuilt] : callers) {
     const auto kept = shares.callers_.find(session);

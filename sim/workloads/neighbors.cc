@@ -173,12 +173,7 @@ class NeighborsWorkload : public ProgramWorkload {
   void JudgeModest(const NeighborTraffic& modest) {
     if (modest.sent == 0) return;
     host_->violations->Judged("neighbor_keeps_calls");
-    // Until a key has run, its host must expect the method's usual run time.
-    const uint64_t excused = spec_.Has("same_method") && modest.succeeded > 0
-                                 ? modest.refused_as_new
-                                 : 0;
-    const uint64_t judged = modest.sent - excused;
-    if (100 * modest.succeeded >= kModestKeepsPercent * judged) return;
+    if (100 * modest.succeeded >= kModestKeepsPercent * modest.sent) return;
     Report("neighbor_keeps_calls",
            absl::StrCat("the modest program kept ", modest.succeeded,
                         " of its ", modest.sent, " ", modest.name,

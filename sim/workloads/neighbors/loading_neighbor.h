@@ -7,7 +7,6 @@
 #include <algorithm>
 #include <array>
 #include <optional>
-#include <set>
 #include <string>
 #include <utility>
 #include <variant>
@@ -30,8 +29,6 @@ struct NeighborTraffic {
   uint64_t failed = 0;
   uint64_t denied = 0;                // of those that failed
   uint64_t succeeded_under_load = 0;  // before the programs rested
-  // Calls refused within two timeouts of the start, before their key had run.
-  uint64_t refused_as_new = 0;
   std::string first_failure = {};
 };
 
@@ -171,7 +168,6 @@ class LoadingNeighbor : public Neighbor {
 
   void OnEffect(registry::ProgramEffect effect) override {
     if (const auto* call = std::get_if<registry::MessageDone>(&effect)) {
-      NoteKey(call->message.value() % load_.keys, call->error);
       OnResult(kCalls, call->error, call->text);
     } else if (const auto* done =
                    std::get_if<registry::RequestCompleted>(&effect)) {
@@ -183,16 +179,6 @@ class LoadingNeighbor : public Neighbor {
       if (is_modest()) ReportLoss("has lost a name: " + lost->detail);
     } else if (std::holds_alternative<registry::SubscriptionChanged>(effect)) {
       ++updates_;
-    }
-  }
-
-  void NoteKey(uint64_t key, registry::Error error) {
-    if (error == registry::Error::kOk) {
-      served_keys_.insert(key);
-    } else if (error == registry::Error::kUnavailable &&
-               !served_keys_.contains(key) &&
-               self_.now() < *since_ + load_.timeout + load_.timeout) {
-      ++traffic_[kCalls].refused_as_new;
     }
   }
 
@@ -227,7 +213,6 @@ class LoadingNeighbor : public Neighbor {
   const NeighborLoad load_;
   std::array<NeighborTraffic, kKinds> traffic_;
   std::optional<raft::Time> since_;  // the start of its load
-  std::set<uint64_t> served_keys_;
   uint64_t elapsed_us_ = 0;
   uint64_t held_ = 0;
   uint64_t subscribed_ = 0;
