@@ -15,6 +15,7 @@
 #include "registry/meters/legacy_fields.h"
 #include "registry/meters/link_meter.h"
 #include "registry/meters/log_meter.h"
+#include "registry/meters/missing_names.h"
 #include "registry/meters/program_meter.h"
 #include "registry/meters/queue_meter.h"
 #include "registry/meters/restart_meter.h"
@@ -76,6 +77,7 @@ void Redact(const StateMachine& state, top::NodeReport* out) {
     row.clear_client();
     row.clear_account();
     row.clear_detail();
+    if (row.has_name()) row.set_name("");
   }
   for (top::LostProgram& row : *out->mutable_lost_programs()) row.clear_name();
   out->clear_expiring_names();
@@ -100,7 +102,8 @@ class WindowedMeter final : public NodeMeter {
         log_(node, sources_.syncs),
         links_(&node->raft()),
         restarts_(&node->raft(), sources_.crashes, now),
-        programs_(node) {}
+        programs_(node),
+        missing_(node) {}
 
   void OnConnected(ConnectionId client, std::string_view name) override {
     const bool has_address = sources_.address_of && !IsForwarded(client);
@@ -115,6 +118,7 @@ class WindowedMeter final : public NodeMeter {
     const ConnectionId client = received->connection;
     ClientMeter::Connection* const from = clients_.OnRequest(*received);
     if (const auto* read = std::get_if<ReadRequest>(&received->request.body)) {
+      missing_.OnRead(client, read->operation, now_);
       const auto* lookup = std::get_if<Lookup>(&read->operation);
       // Several status pages together would poll as fast as a caller.
       if (lookup != nullptr && lookup->key == kActorHostsKey &&
@@ -248,6 +252,7 @@ class WindowedMeter final : public NodeMeter {
     links_.OnSecond(now_);
     restarts_.OnSecond(now_);
     programs_.OnSecond(now_);
+    missing_.OnSecond(clients_, now_);
     queues_.OnSecond(node_, now_);
     if (now_ - window_begun_ < kMeterWindow) return;
     window_begun_ = now_;
@@ -266,6 +271,7 @@ class WindowedMeter final : public NodeMeter {
     Expire();
     top::NodeReport out;
     clients_.AddTo(now_, &out);
+    missing_.AddTo(&out);
     log_.AddTo(now_, &out);
     links_.AddTo(&out);
     restarts_.AddTo(now_, &out);
@@ -292,6 +298,7 @@ class WindowedMeter final : public NodeMeter {
   LinkMeter links_;
   RestartMeter restarts_;
   ProgramMeter programs_;
+  MissingNames missing_;
   QueueMeter queues_;
   HostReports hosts_;
   CallerReports callers_;

@@ -286,6 +286,12 @@ void ReportFailing(const ClusterView& view, const NodeView& node,
   const std::string pace =
       absl::StrCat(" (", Rate(row.per_second() * (is_slow ? 60.0F : 1.0F)),
                    is_slow ? "/min for " : "/s for ", row.seconds(), "s)");
+  if (row.has_name()) {
+    return found->Add(
+        Condition::kRequestsFailing, "Clients keep asking ", node.name,
+        " in vain for ", view.Named("the name ", row.name(), "a name"), pace,
+        view.Named(", because ", row.detail()), "; see `registryctl history`");
+  }
   // The rate of a limit's refusals is the node's. Other rates are one client's.
   const std::string others = and_others ? " and of others" : "";
   const std::string clients = and_others ? client + pace + others : client;
@@ -345,7 +351,7 @@ void CheckFailing(const ClusterView& view, bool load_is_checked,
     }
   }
   const auto error_of = [](const FailingRequests& row) {
-    return std::tuple(row.cause(), row.error(), row.detail());
+    return std::tuple(row.cause(), row.error(), row.detail(), row.name());
   };
   std::set<decltype(error_of({}))> told;
   for (const auto& [rate, one] : worst) {

@@ -302,6 +302,63 @@ TEST_F(SymptomsTest, ALeaseIsLostAgainAndAgain) {
   }
 }
 
+TEST_F(SymptomsTest, ALostNameStaysAbsentAmongManyOtherMisses) {
+  Start();
+  const App shop = Connect((world.Leader() + 1) % meters.size(), "shop");
+  const App db = Hold("db", 10'000);
+  const Lookup lookup{"locks", std::to_string(serial)};
+  Crash(db);
+  Repeat(14, [&] {
+    for (int i = 0; i < 20; ++i) {
+      Send(shop, ReadRequest{Lookup{"locks", std::to_string(i % 7)}});
+      Send(shop, ReadRequest{lookup});
+    }
+  });
+  ExpectThenClear("requests_failing: .* the name locks/" + lookup.key +
+                  " .*its last holder was lost");
+}
+
+TEST_F(SymptomsTest, AWatchedPoolIsLost) {
+  Start();
+  App web = Open("web", 10'000);
+  Do(&web, CreateRegistry{"pools", RegistryKind::kDuplicate});
+  Do(&web, Register{"pools", "web", "h:80"});
+  Crash(web);
+  const App shop = Connect(world.Leader(), "shop");
+  Send(shop,
+       ReadRequest{Changes{
+           .registry = "pools",
+           .range = KeyRange::OfKey("web"),
+           .after = world.replica(world.Leader()).node().state().applied(),
+           .wait = kChangesWaitMax}});
+  Pass(12'000);
+  EXPECT_THAT(Warnings(), HasSubstr("the name pools/web"));
+  world.Close(shop.link);
+  Pass(15'000);
+  EXPECT_EQ(Warnings(), "");
+}
+
+TEST_F(SymptomsTest, AServiceThatComesAndGoesIsMissingButALockIsNot) {
+  Start();
+  const App shop = Connect(world.Leader(), "shop");
+  const auto look = [&] {
+    for (const char* key : {"db", "lock", "retired", "never"}) {
+      Send(shop, ReadRequest{Lookup{"locks", key}});
+    }
+  };
+  for (int run = 0; run < 6; ++run) {
+    App db = Open("db", 10'000);
+    Do(&db, Register{"locks", "db", "h:5432"});
+    Do(&db, Register{"locks", "lock"});
+    if (run == 0) Do(&db, Register{"locks", "retired", "h:1"});
+    Repeat(1, look);
+    Do(&db, EndSession{db.session});
+    Repeat(3, look);
+  }
+  EXPECT_THAT(Warnings(), Not(ContainsRegex("locks/(lock|retired|never)")));
+  ExpectThenClear("requests_failing: .* locks/db .*keeps coming and going");
+}
+
 TEST_F(SymptomsTest, RollingRestartsAndTransfersAreHealthy) {
   Start();
   for (size_t i = 0; i < 4 * meters.size(); ++i) {

@@ -168,6 +168,10 @@ class IncidentDrawing {
       scenario_.config.bounds.memory = 700'000;
       Use({records ? "writes" : "messages"});
       Draw(records ? "write_bytes" : "message_bytes", 25'000, 40'000);
+    } else if (draws_.Chance(400'000)) {
+      spec_.Set("victim_down", 1);
+      Use({"reads"});
+      Draw("bystander", 1, 5);
     } else if (Toss()) {
       Draw("victim_life_ms", 2'000, 6'000);
     } else {

@@ -57,6 +57,7 @@ constexpr IncidentCause kIncidentCauses[] = {
     {"flood", 1'000},                 // replaces its rates of writes and reads
     {"write_bytes", 60'000},
     {"message_bytes", 60'000},  // These messages are due at the heal.
+    {"victim_down"},  // The bystander's lookups need the victim's name.
     {"victim_life_ms", 10'000, false},
     {"victim_pause_ms", 10'000, false},  // and then it runs for as long
 };
@@ -216,6 +217,7 @@ class IncidentsWorkload : public ProgramWorkload {
     beside.per_second[kMessages] = beside.per_second[kContests] = 0;
     beside.rival = kVictimAccount;
     beside.method = "other";
+    beside.needs_rival = is_acute_ && spec_.Has("victim_down");
     if (is_acute_) AddCauses(&load);
     victim().SetLoad(std::move(load));
     users_.back()->SetLoad(std::move(beside));
@@ -269,6 +271,7 @@ class IncidentsWorkload : public ProgramWorkload {
       if (spec_.Has("hosts_down")) one->Kill(left_us);
       if (spec_.Has("host_life_ms")) one->Kill(kIncidentRestartUs);
     }
+    if (spec_.Has("victim_down")) victim().Kill(left_us);
     if (spec_.Has("victim_life_ms")) victim().Kill(kIncidentRestartUs);
     if (pause_us > 0) victim().Pause(std::min(pause_us, left_us));
     if (spec_.Has("deploy_ms") &&

@@ -29,6 +29,7 @@ struct SteadyLoad {
   std::array<uint32_t, kKinds> per_second = {};
   raft::Duration timeout = {};
   std::string rival = {};
+  bool needs_rival = false;  // A read fails if the lock of `rival` is free.
   std::string type = kSharedType;
   std::string registry = kSharedNames;
   std::string method = "work";
@@ -212,8 +213,13 @@ class SteadyUser : public Neighbor {
       OnResult(call->message.value(), call->error, call->text);
     } else if (const auto* done =
                    std::get_if<registry::RequestCompleted>(&effect)) {
-      OnResult(done->question.value(), registry::ErrorOf(done->result),
-               registry::CauseOf(done->result).detail);
+      const auto* read = std::get_if<registry::ReadReply>(&done->result);
+      const bool misses =
+          load_.needs_rival && read != nullptr && read->registrations.empty();
+      OnResult(
+          done->question.value(),
+          misses ? registry::Error::kNotFound : registry::ErrorOf(done->result),
+          registry::CauseOf(done->result).detail);
     } else if (const auto* held = std::get_if<registry::NameHeld>(&effect)) {
       if (open_.erase(held->held.value()) == 0) return;
       self_->Do(registry::ReleaseName{held->held});
