@@ -1,4 +1,5 @@
-// LinkMeter samples a leader's round trips to its peers.
+// LinkMeter samples a leader's round trips to its peers, and counts the
+// heartbeats whose responses are missing or late.
 #ifndef RAREGISTRY_REGISTRY_METERS_LINK_METER_H_
 #define RAREGISTRY_REGISTRY_METERS_LINK_METER_H_
 
@@ -16,6 +17,7 @@ class LinkMeter {
  public:
   explicit LinkMeter(const raft::Raft* raft) : raft_(*raft) {}
 
+  void OnTurnEnd(raft::Time now);
   void OnSecond(raft::Time now);
   void AddTo(top::NodeReport* out) const;
 
@@ -26,10 +28,14 @@ class LinkMeter {
     size_t samples = 0;
     std::array<int64_t, 2> usual = {INT64_MAX, INT64_MAX};
     raft::Time usual_until;
+    raft::Time heard;                     // 0: no silence is being timed
+    std::array<int64_t, 10> missed = {};  // in each of the last seconds
   };
 
   const raft::Raft& raft_;
   std::map<uint8_t, RoundTrips> links_;  // by node number
+  raft::Time turn_;
+  size_t second_ = 0;
 };
 
 }  // namespace raregistry::registry

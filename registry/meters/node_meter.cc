@@ -186,6 +186,7 @@ class WindowedMeter final : public NodeMeter {
     turn_bytes_ = 0;
     upkeep_.OnTurnEnd(node_.raft(), now);
     log_.OnTurnEnd(now);
+    links_.OnTurnEnd(now);
     restarts_.OnTurnEnd(now);
     programs_.OnTurnEnd();
     if (now >= next_second_) OnSecond();

@@ -18,6 +18,7 @@ constexpr uint64_t kElectionMicros = 3'000'000;
 // A link is an outlier if it is this many times slower than usual.
 constexpr uint64_t kOutlierFactor = 4;
 constexpr uint64_t kOutlierLinkMicros = 40'000;
+constexpr uint64_t kMissedHeartbeatsPercent = 8;
 constexpr uint64_t kSlowSyncMicros = 100'000;
 constexpr uint64_t kStalledSyncMicros = 2'000'000;
 constexpr uint64_t kMinuteMicros = 60'000'000;
@@ -208,6 +209,10 @@ class NodeChecks {
       Add(node, kSlowLink, "The link from the leader ", ToString(view_.leader),
           " to ", node.name, " has a round trip of ", TopTimeText(trip),
           " instead of ", TopTimeText(best_trip));
+    } else if (node.link.missed_percent() >= kMissedHeartbeatsPercent) {
+      Add(node, kSlowLink, "The link between the leader ",
+          ToString(view_.leader), " and ", node.name, " loses or delays ",
+          node.link.missed_percent(), "% of the heartbeats");
     }
   }
 

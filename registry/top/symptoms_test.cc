@@ -271,6 +271,22 @@ TEST_F(SymptomsTest, AFollowerKeepsRestartingOrFallingSilent) {
   ExpectThenClear("node_restarts: n. has stopped responding to the leader 3");
 }
 
+TEST_F(SymptomsTest, ALinkKeepsDelayingHeartbeats) {
+  Start();
+  const size_t follower = (world.Leader() + 1) % meters.size();
+  const auto stutter = [&](int seconds) {
+    for (int ms = 0; ms < 1'000 * seconds; ms += 10) {
+      world.delay_to[follower] = raft::Millis(ms % 1'000 < 50 ? 250 : 0);
+      world.Run(raft::Millis(10));
+      EndTurns();
+    }
+  };
+  stutter(4);
+  EXPECT_EQ(Warnings(), "");
+  stutter(10);
+  ExpectThenClear("slow_link: .* loses or delays ..% of the heartbeats");
+}
+
 TEST_F(SymptomsTest, ANodeKnowsItsOwnCrashes) {
   sources.crashes = {world.now(), raft::Time(2), raft::Time(1)};
   Start();
