@@ -20,6 +20,7 @@
 #include "registry/meters/queue_meter.h"
 #include "registry/meters/restart_meter.h"
 #include "registry/meters/upkeep_meter.h"
+#include "registry/protocol/counters.h"
 #include "registry/protocol/forwarded.h"
 
 namespace raregistry::registry {
@@ -152,10 +153,17 @@ class WindowedMeter final : public NodeMeter {
   void OnPeerHello(raft::NodeId peer, uint64_t boot) override {
     restarts_.OnPeerHello(peer, boot, now_);
   }
+  void OnInvalidFrame(raft::FrameError error) override {
+    invalid_frames_[error] = now_;
+  }
   void OnVoteRequest(const raft::VoteRequest& request) override {
     restarts_.OnVoteRequest(request);
   }
   void AddTo(const Event& request, StatusReply* status) override {
+    for (const auto& [error, at] : invalid_frames_) {
+      AddCounter(status, counters::kFramesQuiet,
+                 (now_ - at).value() / 1'000'000, ToString(error));
+    }
     const auto* received = std::get_if<ClientReceived>(&request);
     if (received == nullptr) return;
     const auto* asked = std::get_if<StatusRequest>(&received->request.body);
@@ -294,6 +302,7 @@ class WindowedMeter final : public NodeMeter {
   Time window_begun_;
   size_t turn_bytes_ = 0;
   Rejections rejections_;
+  std::map<raft::FrameError, Time> invalid_frames_;  // the last of each kind
   ClientMeter clients_;
   LogMeter log_;
   LinkMeter links_;

@@ -55,6 +55,9 @@ inline constexpr Spec kDiskStalled{.name = "disk_stalled", .omit_zero = true};
 inline constexpr Spec kExpiriesRefused{.name = "expiries_refused"};
 inline constexpr Spec kFramesIn{.name = "frames_in"};
 inline constexpr Spec kFramesOut{.name = "frames_out"};
+// The seconds since the counter kFramesRefused with that suffix last rose.
+inline constexpr Spec kFramesQuiet{.name = "frames_quiet_seconds.",
+                                   .omit_zero = true};
 inline constexpr Spec kFramesRefused{.name = "frames_refused."};
 inline constexpr Spec kHandshakesTimedOut{.name = "handshakes_timed_out"};
 inline constexpr Spec kKeepAlives{.name = "keep_alives"};

@@ -349,6 +349,7 @@ class ReplicaConnections {
   void OnFounder(ConnectionId id, Connection* connection,
                  std::string_view payload);
   bool Understands(const raft::Message& message) const;
+  void CountInvalidFrame(raft::FrameError error);
   void Refuse(ConnectionId id, raft::FrameError error);
   Connection* WayTo(const Peer* peer);
   void FrameQueued(ConnectionId id, Connection* connection);

@@ -95,7 +95,7 @@ bool ReplicaConnections::TellBrowser(ConnectionId id, Connection* connection,
   if (!asks || connection->greeted || connection->kind == Kind::kDialled) {
     return false;
   }
-  ++counters_.frames_refused[static_cast<size_t>(raft::FrameError::kBadHello)];
+  CountInvalidFrame(raft::FrameError::kBadHello);
   connection->refused = true;
   connection->out += kAnswer;
   FrameQueued(id, connection);
@@ -256,9 +256,14 @@ bool ReplicaConnections::Understands(const raft::Message& message) const {
          });
 }
 
+void ReplicaConnections::CountInvalidFrame(raft::FrameError error) {
+  ++counters_.frames_refused[static_cast<size_t>(error)];
+  if (meter_) meter_->OnInvalidFrame(error);
+}
+
 void ReplicaConnections::Refuse(ConnectionId id, raft::FrameError error) {
   CHECK(error != raft::FrameError::kNone);
-  ++counters_.frames_refused[static_cast<size_t>(error)];
+  CountInvalidFrame(error);
   Drop(id);
 }
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "raft/wire/frame.h"
 #include "registry/node/node_io.h"
 
 namespace raregistry::registry {
@@ -24,6 +25,7 @@ class ReplicaMeter {
   virtual void AddTo(const Event& request, StatusReply* status) = 0;
   // `boot` differs for each process of the peer.
   virtual void OnPeerHello(raft::NodeId peer, uint64_t boot) = 0;
+  virtual void OnInvalidFrame(raft::FrameError error) = 0;
   virtual void OnVoteRequest(const raft::VoteRequest& request) = 0;
 
  protected:

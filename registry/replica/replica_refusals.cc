@@ -33,7 +33,7 @@ void ReplicaConnections::RefuseAtDoor(ConnectionId id, Connection* connection,
         {.node = hello.node, .address = hello.address, .wrong_port = true});
   }
   if (connection->kind != Kind::kAcceptedPeer) return Refuse(id, error);
-  ++counters_.frames_refused[static_cast<size_t>(error)];
+  CountInvalidFrame(error);
   connection->refused = true;  // until the deadline of its hello
   QueueHello(id, connection);
 }
@@ -119,7 +119,7 @@ void ReplicaConnections::RefusePeer(ConnectionId id, Connection* connection,
   if (hello.introduction.stage == raft::Stage::kOldRelease) {
     return Refuse(id, raft::FrameError::kStranger);
   }
-  ++counters_.frames_refused[static_cast<size_t>(raft::FrameError::kStranger)];
+  CountInvalidFrame(raft::FrameError::kStranger);
   connection->refused = true;  // until the deadline of its hello
   QueueHello(id, connection, refusal);
 }

@@ -136,7 +136,7 @@ constexpr ConditionSpec kRows[] = {
      "If this lasts, read the node's diagnostic log."},
     {kVersionHeld, "version_held", kNotice, 15, "", kNeedsNoAction,
      "Finish the upgrade, or remove the `cluster_version` setting."},
-    {kInvalidFrames, "invalid_frames", kNotice, 15, "", kNeedsNoAction,
+    {kInvalidFrames, "invalid_frames", kNotice, 30, "", kNeedsNoAction,
      "If the count grows, look for the sender in the node's diagnostic log."},
     {kNotQueried, "not_queried", kNotice, 15, "", kNeedsNoAction,
      "Add the member to `--endpoints`."},

@@ -287,6 +287,16 @@ TEST_F(SymptomsTest, ALinkKeepsDelayingHeartbeats) {
   ExpectThenClear("slow_link: .* loses or delays ..% of the heartbeats");
 }
 
+TEST_F(SymptomsTest, TheNoticeOfAnInvalidFrameEnds) {
+  Start();
+  world.Write(world.Dial(0, Listener::kClient), std::string(64, 'x'));
+  Pass(28'000);
+  ASSERT_EQ(Summary().notices.size(), 1U);
+  EXPECT_EQ(Summary().notices[0].kind(), "invalid_frames");
+  Pass(1'500);
+  EXPECT_TRUE(Summary().notices.empty());
+}
+
 TEST_F(SymptomsTest, ANodeKnowsItsOwnCrashes) {
   sources.crashes = {world.now(), raft::Time(2), raft::Time(1)};
   Start();
