@@ -146,6 +146,10 @@ class Behavior {
   // A leader also sends a membership change past a full window, and marks no
   // session while its commit index stands still.
   bool limits_log_memory() const { return release_ >= Release::k1_8; }
+  // The upkeep of an HTTP front end's own session is no anonymous request.
+  bool counts_only_clients() const { return release_ >= Release::k1_8; }
+  // An explanation names the other type at which a type's messages wait.
+  bool names_backlogs() const { return release_ >= Release::k1_8; }
 
  private:
   Release release_ = kCurrentRelease;

@@ -229,7 +229,9 @@ void Node::OnClient(const ClientReceived& event, Effects* effects) {
   const ConnectionId connection = event.connection;
   const uint64_t id = event.request.id;
   const std::optional<Revision> by = access_.SignatureOf(state_, connection);
-  counters_.anonymous += by == Revision();
+  const auto* renewal = std::get_if<KeepAliveRequest>(&event.request.body);
+  counters_.anonymous +=
+      by == Revision() && (renewal == nullptr || !IsFrontEnd(renewal->session));
   std::visit(Overloaded{
                  [&](const CommandRequest& request) {
                    OnCommand(connection, id, request, effects);

@@ -294,6 +294,9 @@ class Node {
   AccessControl::View permissions() const {
     return {raft_, state_, accounts_seen_};
   }
+  bool IsFrontEnd(SessionId session) const {
+    return behavior().counts_only_clients() && IsRelaySession(state_, session);
+  }
   LeaderView leader_view() const;
   MessageService::Context MessageContext(Effects* effects);
   void SendClock(Effects* effects);

@@ -82,6 +82,12 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
       Job::kCommands, WorkOfChecking(command, candidate.payload.size()),
       {connection, command.session, OperationName(command.operation)});
   if (failure.error == Error::kOk) {
+    // An idle front end closes its session, and OnClient has counted that.
+    if (std::holds_alternative<EndSession>(command.operation) &&
+        IsFrontEnd(command.session) &&
+        access_.SignatureOf(state_, connection) == Revision()) {
+      --counters_.anonymous;
+    }
     if (const auto* take = std::get_if<TakeMessages>(&command.operation)) {
       candidate.allowance = messages_.OnTake(
           connection, command.session, take->registry, MessageContext(effects));

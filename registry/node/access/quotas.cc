@@ -54,12 +54,6 @@ bool AnonymousMayWrite(const StateMachine& state) {
       [](const Grant& grant) { return grant.right >= Right::kWrite; });
 }
 
-bool IsRelaySession(const StateMachine& state, SessionId id) {
-  if (!state.HasSession(id)) return false;
-  const ReadReply reply = state.Read(Sessions{.after = id - 1, .limit = 1});
-  return !reply.sessions.empty() && reply.sessions[0].life == kRelayLife;
-}
-
 // O(sessions of the account); for `anonymous`, O(sessions).
 uint64_t RelaysOfAccount(const StateMachine& state, AccountId id) {
   uint64_t relays = 0;
@@ -170,6 +164,11 @@ AccountId QuotaOwner(const StateMachine& state, std::optional<Revision> by) {
 }
 
 }  // namespace
+
+bool IsRelaySession(const StateMachine& state, SessionId id) {
+  const Session* session = state.FindSession(id);
+  return session != nullptr && LifeIn(session->nonce()) == kRelayLife;
+}
 
 Quotas::Quotas(const raft::Config& config, uint64_t requests_per_second,
                uint64_t sessions_per_account)

@@ -19,6 +19,9 @@
 
 namespace raregistry::registry {
 
+// Whether an HTTP front end uses this session for the commands of its clients.
+bool IsRelaySession(const StateMachine& state, SessionId id);
+
 class Quotas {
  public:
   // The circumstances in which a command arrives.
