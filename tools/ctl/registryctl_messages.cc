@@ -143,9 +143,12 @@ class MessagesCommand {
     if (selection_.id.has_value() && pager.selected() == 0) {
       return ReportMissingId();
     }
-    const std::string why = WhyMessagesWait(pager.page().totals);
+    const ReadReply leader = AskForExplanation();
+    const std::string why = WhyMessagesWait(pager.page().totals, leader);
+    const std::string backlog_at =
+        leader.registries.empty() ? "" : leader.registries.front().name;
     if (!ctl_.json()) {
-      PrintSummary(pager.page().totals, why);
+      PrintSummary(pager.page().totals, why, backlog_at);
       return kDone;
     }
     json.EndArray();
@@ -153,6 +156,8 @@ class MessagesCommand {
     WriteMessageTotalsFields(pager.page(), &json);
     why.empty() ? json.Key("waiting_because").Null()
                 : json.Key("waiting_because").Text(why);
+    backlog_at.empty() ? json.Key("backlog_at").Null()
+                       : json.Key("backlog_at").Text(backlog_at);
     json.EndObject();
     PrintJson(&json);
     return kDone;
@@ -239,7 +244,19 @@ class MessagesCommand {
                      ", and this is ", status->version.value()));
   }
 
-  std::string WhyMessagesWait(const registry::MessageTotals& totals) {
+  // A leader with release 1.4 ignores `explain`. The other fields keep that
+  // leader from waiting, and from offering any actor.
+  ReadReply AskForExplanation() {
+    return cluster_.reader()->Read(
+        registry::DueActors{.registry = selection_.type,
+                            .wait = raft::Duration(0),
+                            .own_only = true,
+                            .explain = true},
+        kExplanationTimeout);
+  }
+
+  std::string WhyMessagesWait(const registry::MessageTotals& totals,
+                              const ReadReply& leader) {
     if (totals.pending == 0) {
       return "";
     }
@@ -251,19 +268,12 @@ class MessagesCommand {
         return why;
       }
     }
-    // A leader with release 1.4 ignores `explain`. The other fields keep that
-    // leader from waiting, and from offering any actor.
-    const ReadReply leader =
-        cluster_.reader()->Read(registry::DueActors{.registry = selection_.type,
-                                                    .wait = raft::Duration(0),
-                                                    .own_only = true,
-                                                    .explain = true},
-                                kExplanationTimeout);
     return leader.messages.has_value() ? leader.messages->waiting_because : "";
   }
 
   void PrintSummary(const registry::MessageTotals& totals,
-                    const std::string& why_they_wait) const {
+                    const std::string& why_they_wait,
+                    const std::string& backlog_at) const {
     std::string text = absl::StrCat("the type ", Shown(selection_.type),
                                     " has ", MessageCount(totals.pending), " (",
                                     totals.failing, " failing, ", totals.parked,
@@ -271,6 +281,12 @@ class MessagesCommand {
     if (!why_they_wait.empty()) {
       absl::StrAppend(&text, "the messages wait because ", Shown(why_they_wait),
                       "\n");
+    }
+    if (!backlog_at.empty()) {
+      absl::StrAppend(
+          &text, "most messages that originate at this type wait at the type ",
+          Shown(backlog_at),
+          ", and use this type's share of the memory; list that type too\n");
     }
     text += SentInFutureText(totals.sent_in_future, Shown(selection_.type));
     if (totals.parked > 0) {

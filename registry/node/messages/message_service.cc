@@ -23,6 +23,22 @@ raft::Duration LegacyLongestWait(const MessageStore& store, Revision type,
   return longest;
 }
 
+// Messages count toward the type at which they originate, wherever they wait.
+void AddBacklog(ConnectionId connection, const std::string& type,
+                const MessageService::Context& context, ReadReply* reply) {
+  const LeaderView& view = context.view;
+  if (!view.leading || !view.raft.config().behavior.names_backlogs()) return;
+  const Revision origin = view.state.TypeOf(type);
+  const Revision other = view.state.messages().LargestBacklogFrom(origin);
+  if (other == Revision() || other == origin) return;
+  const std::string& name = view.state.NameOf(other);
+  if (context.access
+          .Refusal(context.permissions, connection, ListMessages{name})
+          .error == Error::kOk) {
+    reply->registries.push_back({.name = name});
+  }
+}
+
 }  // namespace
 
 std::optional<ClusterTime> MessageService::ShareClock(const raft::Raft& raft,
@@ -57,6 +73,7 @@ void MessageService::OnDue(ConnectionId connection, uint64_t request,
                      .waiting_because = due_.Explain(view, asked.registry)};
     ReadReply reply{.revision = view.state.applied(),
                     .messages = std::move(page)};
+    AddBacklog(connection, asked.registry, context, &reply);
     return context.respond(connection, request, std::move(reply));
   }
   due_.Add({connection, request, std::move(known),

@@ -416,6 +416,21 @@ TEST_F(NodeMessagesTest, QueuesAndRecipientsHaveLimits) {
   EXPECT_EQ(Try(a, send), "");
 }
 
+TEST_F(NodeMessagesTest, AnExplanationNamesTheTypeAtWhichMessagesWait) {
+  const auto backlogs = [this](const std::string& type) {
+    return world.Read(leader, DueActors{.registry = type, .explain = true})
+        .registries;
+  };
+  Write(a, CreateRegistry{"origin", RegistryKind::kUnique});
+  Write(a, registry::Register{"origin", "k", ""});
+  SaveRecord save{"origin", "k", state().applied()};
+  save.messages.outgoing = {{.registry = "t", .key = "k", .method = "m"}};
+  Write(a, save);
+  ASSERT_EQ(backlogs("origin").size(), 1U);
+  EXPECT_EQ(backlogs("origin")[0].name, "t");
+  EXPECT_TRUE(backlogs("t").empty());
+}
+
 // The state may use 100,000 bytes.
 TEST_F(NodeMessagesTest, DeliveriesContinueWhileTheEntranceIsClosed) {
   const std::string full =
