@@ -216,7 +216,8 @@ inline constexpr Spec kWaitsForMemory{
     .metric = "raregistry_waits_for_memory",
     .type = "gauge",
     .help =
-        "1 while this follower slows the leader down, because its Raft log "
+        "Whether this follower delays its acknowledgments, because its Raft "
+        "log "
         "grows faster than snapshots free it."};
 inline constexpr Spec kStatesDisputed{
     .name = "states_disputed",

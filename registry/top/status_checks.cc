@@ -171,7 +171,11 @@ class StatusChecks {
           status->room != Room::kNone) {
         SayOf(status->node, kStalled,
               ": this node does not keep up with the cluster, so do not stop "
-              "another voter; see its diagnostic log");
+              "another voter; see its diagnostic log",
+              CounterValue(*status, counters::kWaitsForMemory) > 0
+                  ? "; it waits for a snapshot to free memory, so check its "
+                    "disk's speed and free space"
+                  : "");
       }
     }
     const std::set<raft::NodeId> leaderless = VotersWithoutLeader(answers_);
