@@ -7,6 +7,7 @@
 #include <string>
 
 #include "raregistry/registry/meters/top.pb.h"
+#include "registry/meters/missing_names.h"
 #include "registry/node/node.h"
 
 namespace raregistry::registry {
@@ -69,15 +70,8 @@ class HostlessTypes {
                               const std::string& name) {
     if (!name.ends_with(kActorHostsSuffix)) return false;
     const auto* hosts = state.FindRegistry(name);
-    if (hosts == nullptr || hosts->kind() != RegistryKind::kDuplicate) {
-      return false;
-    }
-    bool empty = true;
-    hosts->ForEachUnder(kActorHostsKey, [&](const Record& record) {
-      empty = state.Ended(record);
-      return empty;
-    });
-    return empty;
+    return hosts != nullptr && hosts->kind() == RegistryKind::kDuplicate &&
+           !HasHolder(state, *hosts, kActorHostsKey);
   }
 
   std::map<std::string, Polls> polls_;  // by the name of an existing host list

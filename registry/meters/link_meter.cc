@@ -9,9 +9,6 @@ namespace {
 
 constexpr raft::Duration kUsualRoundTripWindow = raft::Millis(30 * 60'000L);
 
-// One outage, or a few pauses of a busy machine, are no loss of packets.
-constexpr int64_t kLossySecondsMin = 7;
-
 }  // namespace
 
 // TCP repeats a lost heartbeat, so a loss shows only as a silence. A leader
@@ -23,19 +20,17 @@ void LinkMeter::OnTurnEnd(raft::Time now) {
   for (const raft::Peer& peer : raft_.peers()) {
     RoundTrips& link = links_[peer.id.slot];
     const raft::Time heard = peer.follower.heard_at;
-    if (late || !peer.follower.answered) {
-      link.heard = {};
-    } else if (heard > link.heard && (now - heard).value() < beat / 2) {
-      const raft::Time before = std::exchange(link.heard, heard);
-      if (before == raft::Time()) continue;
-      link.missed[second_] += std::max<int64_t>(
-          ((heard - before).value() + beat / 4) / beat - 1, 0);
-    }
+    const raft::Time before = std::exchange(link.heard, heard);
+    link.timed &= !late && peer.follower.answered;
+    if (heard == before) continue;
+    const int64_t beats = ((heard - before).value() + beat / 4) / beat;
+    if (link.timed && beats > 1) link.missed_us[second_] += (beats - 1) * beat;
+    link.timed = !late;
   }
 }
 
 void LinkMeter::OnSecond(raft::Time now) {
-  second_ = (second_ + 1) % RoundTrips().missed.size();
+  second_ = (second_ + 1) % RoundTrips().missed_us.size();
   for (const raft::Peer& peer : raft_.peers()) {
     RoundTrips& link = links_[peer.id.slot];
     const std::optional<raft::Duration> sample = raft_.RoundTripTo(peer);
@@ -48,7 +43,7 @@ void LinkMeter::OnSecond(raft::Time now) {
     link.usual[0] = std::min(link.usual[0], sample->value());
   }
   for (auto& [slot, link] : links_) {
-    link.missed[second_] = 0;
+    link.missed_us[second_] = 0;
     if (now < link.usual_until) continue;
     link.usual = {INT64_MAX, link.usual[0]};
     link.usual_until = now + kUsualRoundTripWindow;
@@ -63,15 +58,11 @@ void LinkMeter::AddTo(top::NodeReport* out) const {
     top::PeerLink* added = out->add_peers();
     added->set_node(slot);
     added->set_usual_micros(usual);
-    int64_t seconds = 0;
-    int64_t silent_us = 0;
-    for (const int64_t missed : link.missed) {
-      seconds += missed > 0 ? 1 : 0;
-      silent_us += std::min<int64_t>(missed * raft_.config().heartbeat.value(),
-                                     1'000'000);
-    }
-    if (seconds >= kLossySecondsMin) {
-      added->set_missed_percent(silent_us / (std::ssize(link.missed) * 10'000));
+    // One outage, or a few pauses of a busy machine, are no loss of packets.
+    if (std::ranges::count(link.missed_us, 0) <= 3) {
+      int64_t sum = 0;
+      for (const int64_t us : link.missed_us) sum += us;
+      added->set_missed_percent(std::min<int64_t>(sum / 100'000, 100));
     }
     // The first response after a reconnection may have waited long.
     if (link.samples < 2) continue;

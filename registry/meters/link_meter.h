@@ -28,8 +28,9 @@ class LinkMeter {
     size_t samples = 0;
     std::array<int64_t, 2> usual = {INT64_MAX, INT64_MAX};
     raft::Time usual_until;
-    raft::Time heard;                     // 0: no silence is being timed
-    std::array<int64_t, 10> missed = {};  // in each of the last seconds
+    raft::Time heard;
+    bool timed = false;  // The leader has been punctual since `heard`.
+    std::array<int64_t, 10> missed_us = {};  // in each of the last seconds
   };
 
   const raft::Raft& raft_;

@@ -3,7 +3,7 @@
 #ifndef RAREGISTRY_REGISTRY_METERS_MISSING_NAMES_H_
 #define RAREGISTRY_REGISTRY_METERS_MISSING_NAMES_H_
 
-#include <cstdint>
+#include <algorithm>
 #include <map>
 #include <string>
 #include <utility>
@@ -12,38 +12,131 @@
 
 namespace raregistry::registry {
 
+inline bool HasHolder(const StateMachine& state, const Registry& registry,
+                      std::string_view key) {
+  bool absent = true;
+  registry.ForEachUnder(
+      key, [&](const Record& record) { return absent = state.Ended(record); });
+  return !absent;
+}
+
 class MissingNames {
  public:
   explicit MissingNames(const Node* node) : node_(*node) {}
 
-  void OnRead(ConnectionId client, const ReadOperation& read, raft::Time now);
-  void OnSecond(const ClientMeter& clients, raft::Time now);
-  void AddTo(top::NodeReport* out) const;
+  // The samples of lookups get further apart in the course of a busy second.
+  void OnRead(ConnectionId client, const ReadOperation& read, raft::Time now) {
+    if (const auto* one = std::get_if<Lookup>(&read)) {
+      if (++unsampled_ <= ++lookups_ / 64) return;
+      Ask(client, one->registry, one->key, std::exchange(unsampled_, 0), now);
+    } else if (const auto* watch = std::get_if<Changes>(&read);
+               watch && watch->range == KeyRange::OfKey(watch->range.from)) {
+      Name* name = Ask(client, watch->registry, watch->range.from, 0, now);
+      if (name == nullptr) return;
+      name->watcher = client;
+      name->watched_until = now + std::min(watch->wait, kChangesWaitMax);
+    }
+  }
+  // A watch counts as one lookup per second.
+  void OnSecond(const ClientMeter& clients, raft::Time now) {
+    lookups_ = searches_ = 0;
+    std::erase_if(names_, [&](auto& one) { return now > one.second.until; });
+    for (const auto& [id, name] : names_) {
+      if (now < name.watched_until && !clients.NameOf(name.watcher).empty()) {
+        Ask(name.watcher, id.first, id.second, 1, now);
+      }
+    }
+    failures_.Advance(now);
+  }
+  void AddTo(top::NodeReport* out) const {
+    for (top::FailingRequests& row : failures_.Sustained()) {
+      row.set_name(std::exchange(*row.mutable_client(), {}));
+      *out->add_failing() = std::move(row);
+    }
+  }
 
  private:
+  static constexpr raft::Duration kMemory = raft::Millis(60'000);
+
   struct Name {
-    raft::Time asked;
-    bool examined = false;  // since it last had a holder
-    bool lost = false;      // Its last holder did not release it.
+    raft::Time until;  // Then the meter forgets the name.
+    raft::Time search_at;
+    bool lost = false;
     Revision removed;
     raft::Time removed_at;  // when the meter learned of that removal
-    uint32_t removals = 0;  // that followed each other closely
+    uint32_t removals = 0;  // with less than kMemory in between
     ConnectionId watcher;
     raft::Time watched_until;
   };
 
-  // A `count` of 0 stands for a new watch. Returns null for an unknown name.
-  Name* Ask(ConnectionId client, const std::string& registry,
-            const std::string& key, uint64_t count, raft::Time now);
-  void Examine(const Registry& registry, const std::string& key, raft::Time now,
-               Name* name) const;
+  // A `count` of 0 stands for a new watch. Returns null for an ignored name.
+  Name* Ask(ConnectionId client, const std::string& in, const std::string& key,
+            uint64_t count, raft::Time now) {
+    const Registry* registry = node_.state().FindRegistry(in);
+    // The watcher of a unique name may only want to know when it is free.
+    if (registry == nullptr || key.size() > kKeyBytesMax ||
+        (count == 0 && registry->kind() == RegistryKind::kUnique)) {
+      return nullptr;
+    }
+    const bool absent = !HasHolder(node_.state(), *registry, key);
+    // A search is slow. Watches ask rarely, so lookups must leave them some.
+    const bool may_search = absent && searches_ < (count == 0 ? 4 : 2);
+    const bool known = !names_.empty() && names_.contains({in, key});
+    if (!(known || (may_search && names_.size() < 512)) ||
+        !node_.Allows(client, {Right::kRead, in, KeyRange::OfKey(key)})) {
+      return nullptr;
+    }
+    Name& name = names_[{in, key}];
+    if (may_search && now >= name.search_at) Search(*registry, key, now, &name);
+    if (!absent) name.search_at = now;
+    name.lost &= absent;
+    const bool returns = name.removals >= 3 && now - name.removed_at < kMemory;
+    const FailureMeter::Sender sender{Ranking::Shortened(in + "/" + key), ""};
+    if (absent && count > 0 && (name.lost || returns)) {
+      failures_.OnFailure(
+          top::FailingRequests::READS, sender, Error::kNotFound,
+          name.lost ? "its last holder was lost" : "it keeps coming and going",
+          count);
+    }
+    failures_.OnRequests(sender, 0, count);
+    return &name;
+  }
+
+  // Finds the last removal. A holder may come and go between two lookups, so
+  // the search is repeated, but less often while nothing changes.
+  void Search(const Registry& in, const std::string& key, raft::Time now,
+              Name* name) {
+    ++searches_;
+    name->until = now + kMemory;
+    const ReadReply last = node_.history().ReadNewest(
+        {.registry = in.name(), .range = KeyRange::OfKey(key), .newest = 1},
+        in.created(), 0, nullptr);
+    // Locks and actors are meant to come and go; HostlessTypes covers hosts.
+    if (!last.changes.empty() && in.name() != "locks" &&
+        !in.name().ends_with(kActorHostsSuffix) &&
+        !node_.state().FindRegistry(in.name() +
+                                    std::string(kActorHostsSuffix))) {
+      const RegistrationChange& change = last.changes.front();
+      const RemovalCause cause = last.history->notes.front().cause;
+      name->lost = cause == RemovalCause::kDisconnected ||
+                   cause == RemovalCause::kExpired;
+      if (std::exchange(name->removed, change.revision) != change.revision) {
+        if (now - std::exchange(name->removed_at, now) >= kMemory)
+          name->removals = 0;
+        name->removals += change.registration.value == Value() ? 0 : 1;
+      }
+    }
+    name->search_at =
+        now + std::clamp(raft::Duration((now - name->removed_at).value() / 2),
+                         raft::Millis(2'000), raft::Millis(30'000));
+  }
 
   const Node& node_;
   std::map<std::pair<std::string, std::string>, Name> names_;
   FailureMeter failures_;  // Its senders are names.
   uint64_t unsampled_ = 0;
   uint64_t lookups_ = 0;   // in this second
-  uint32_t examined_ = 0;  // likewise
+  uint32_t searches_ = 0;  // likewise
 };
 
 }  // namespace raregistry::registry

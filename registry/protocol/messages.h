@@ -336,7 +336,9 @@ struct DueActors {
   uint32_t limit = 0;     // 0: kTakenActorsMax
   bool own_only = false;  // the host has no room for another actor
   Host host = {};
-  // Asks only for MessagePage::waiting_because. Release 1.4 ignores this.
+  // Asks only for MessagePage::waiting_because, and for the other type at which
+  // most messages of this origin wait (ReadReply::registries). Release 1.4
+  // ignores this.
   bool explain = false;
   bool operator==(const DueActors&) const = default;
   template <typename F>

@@ -156,7 +156,8 @@ class SymptomsTest : public testing::Test {
     for (size_t i = 0; i < meters.size(); ++i) {
       const auto status = world.Ask<StatusReply>(Connect(i, "top", 'g').link,
                                                  StatusRequest{.top = true});
-      EXPECT_THAT(status.top, Not(ContainsRegex("shop|admin|locks|registry")));
+      EXPECT_THAT(status.top,
+                  Not(ContainsRegex("shop|admin|locks|services|registry")));
     }
     Pass(15'000);
     EXPECT_EQ(Warnings(), "");
@@ -331,17 +332,18 @@ TEST_F(SymptomsTest, ALeaseIsLostAgainAndAgain) {
 TEST_F(SymptomsTest, ALostNameStaysAbsentAmongManyOtherMisses) {
   Start();
   const App shop = Connect((world.Leader() + 1) % meters.size(), "shop");
-  const App db = Hold("db", 10'000);
-  const Lookup lookup{"locks", std::to_string(serial)};
+  App db = Open("db", 10'000);
+  Do(&db, CreateRegistry{"services"});
+  Do(&db, Register{"services", "db"});
   Crash(db);
   Repeat(14, [&] {
     for (int i = 0; i < 20; ++i) {
-      Send(shop, ReadRequest{Lookup{"locks", std::to_string(i % 7)}});
-      Send(shop, ReadRequest{lookup});
+      Send(shop, ReadRequest{Lookup{"services", std::to_string(i % 3)}});
+      Send(shop, ReadRequest{Lookup{"services", "db"}});
     }
   });
-  ExpectThenClear("requests_failing: .* the name locks/" + lookup.key +
-                  " .*its last holder was lost");
+  ExpectThenClear(
+      "requests_failing: .* the name services/db .*its last holder was lost");
 }
 
 TEST_F(SymptomsTest, AWatchedPoolIsLost) {
@@ -368,21 +370,23 @@ TEST_F(SymptomsTest, AServiceThatComesAndGoesIsMissingButALockIsNot) {
   Start();
   const App shop = Connect(world.Leader(), "shop");
   const auto look = [&] {
-    for (const char* key : {"db", "lock", "retired", "never"}) {
-      Send(shop, ReadRequest{Lookup{"locks", key}});
+    Send(shop, ReadRequest{Lookup{"locks", "job"}});
+    for (const char* key : {"retired", "never", "db"}) {
+      Send(shop, ReadRequest{Lookup{"services", key}});
     }
   };
-  for (int run = 0; run < 6; ++run) {
+  // No lookup ever finds a holder.
+  for (int run = 0; run < 7; ++run) {
     App db = Open("db", 10'000);
-    Do(&db, Register{"locks", "db", "h:5432"});
-    Do(&db, Register{"locks", "lock"});
-    if (run == 0) Do(&db, Register{"locks", "retired", "h:1"});
-    Repeat(1, look);
+    Do(&db, CreateRegistry{"services"});
+    Do(&db, Register{"services", "db", "h:5432"});
+    Do(&db, Register{"locks", "job", "h:17"});
+    if (run == 0) Do(&db, Register{"services", "retired", "h:1"});
     Do(&db, EndSession{db.session});
-    Repeat(3, look);
+    Repeat(4, look);
   }
-  EXPECT_THAT(Warnings(), Not(ContainsRegex("locks/(lock|retired|never)")));
-  ExpectThenClear("requests_failing: .* locks/db .*keeps coming and going");
+  EXPECT_THAT(Warnings(), Not(ContainsRegex("/(job|retired|never)")));
+  ExpectThenClear("requests_failing: .* services/db .*keeps coming and going");
 }
 
 TEST_F(SymptomsTest, RollingRestartsAndTransfersAreHealthy) {
