@@ -120,7 +120,8 @@ class MissingNames {
       const RemovalCause cause = last.history->notes.front().cause;
       name->lost = cause == RemovalCause::kDisconnected ||
                    cause == RemovalCause::kExpired;
-      if (std::exchange(name->removed, change.revision) != change.revision) {
+      if (change.gone != Reason::kNone &&
+          std::exchange(name->removed, change.revision) != change.revision) {
         if (now - std::exchange(name->removed_at, now) >= kMemory)
           name->removals = 0;
         name->removals += change.registration.value == Value() ? 0 : 1;
