@@ -106,8 +106,7 @@ struct Outgoing {
 // A message is a stored call to a Write method, without a response. It takes
 // effect exactly once; if its handler throws, it is retried. One handler can
 // send 256 messages with 64 KiB in all. A delay is at most 10 years, and a
-// negative one counts as 0. This needs cluster version 5 (docs/messages.md);
-// SetTimerAt and CancelTimers need version 6.
+// negative one counts as 0. See docs/messages.md.
 class WriteContext : public ActorContext {
  public:
   using Time = std::chrono::system_clock::time_point;
@@ -180,8 +179,8 @@ class WriteContext : public ActorContext {
 
   // How often this message has failed before. It is 0 in a call.
   uint32_t failures = 0;
-  // The time for which this message or timer was scheduled. From cluster
-  // version 6 on, retries do not change it. In a call, it equals `now`.
+  // The time for which this message or timer was scheduled. Retries do not
+  // change it. In a call, it equals `now`.
   Time due = {};
   // An estimate of the cluster's time when the handler began. A host that has
   // not learned that time yet uses its own clock.
@@ -266,8 +265,7 @@ class ActorType {
   std::function<void(HookState&, const ActorContext&, StopReason)> stop_;
 };
 
-// State is stored in the cluster: at most 64 KiB, encoded. Needs cluster
-// version 4.
+// State is stored in the cluster: at most 64 KiB, encoded.
 template <typename State>
 using DurableActor = ActorType<State, true>;
 // State is any default-constructible type and ends with the activation. A write
@@ -468,8 +466,8 @@ class Actors {
   // the handler. After kOutcomeUnknown it may have been stored; after other
   // errors it was not:
   // - kNotFound: No program had ever hosted this type at Options::timeout.
-  // - kUnavailable: The cluster is unreachable or full, has too many messages
-  //   for this actor or type, or is below version 5.
+  // - kUnavailable: The cluster is unreachable or full, or has too many
+  //   messages for this actor or type.
   // - kInvalid: A limit is exceeded, a permission is missing, or the caller is
   //   a durable actor's handler, which must use WriteContext::Send.
   template <typename Request, typename Response>
@@ -528,7 +526,7 @@ struct Record {
 // Records are values that outlive the holders of their names, in a unique
 // registry. Durable actors keep their state in records. The holder of a Lock
 // and the hooks of a volatile actor can use them too. Even reading a record
-// needs the `write` permission. Records need cluster version 4.
+// needs the `write` permission.
 class Records {
  public:
   Records(Client& client, std::string_view registry);  // does not wait

@@ -54,7 +54,7 @@
 
 namespace raregistry {
 inline namespace v1 {
-// Object files from release 1.5 have these functions with other return types.
+// Existing object files may have these functions with other return types.
 inline namespace async2 {
 
 // Actors::Call.

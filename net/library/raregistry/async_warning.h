@@ -1,5 +1,5 @@
 // Internal: a warning that -Werror does not turn into an error, because the
-// code that it concerns compiles with release 1.5.
+// code that it concerns must keep compiling.
 #ifndef RAREGISTRY_NET_LIBRARY_RAREGISTRY_ASYNC_WARNING_H_
 #define RAREGISTRY_NET_LIBRARY_RAREGISTRY_ASYNC_WARNING_H_
 

@@ -494,9 +494,9 @@ struct Options {
   // certificate in `tls`, every operation fails with kInvalid. If false,
   // RAREGISTRY_MUTUAL_TLS decides.
   bool mutual_tls = false;
-  // With `mutual_tls`, also serves calls that a node relays from HTTP, and
-  // calls from programs that use library 1.2. Such calls have no
-  // Message::caller_names. If false, RAREGISTRY_RELAYED_CALLS decides.
+  // With `mutual_tls`, also serves calls that a node relays from HTTP. Such
+  // calls have no Message::caller_names. If false, RAREGISTRY_RELAYED_CALLS
+  // decides.
   bool relayed_calls = false;
   // The maximum number of servers that run concurrently; further servers wait.
   // With 0, every server that has a message gets a thread. A server that is

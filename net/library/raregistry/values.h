@@ -65,8 +65,7 @@ struct Registration {
   // The same number as modified(). It is not the fencing token.
   uint64_t revision = 0;
   // The holder's Options::machine and Options::program. The cluster does not
-  // verify them. They are empty if the holder declares none, or if it opened
-  // its session below cluster version 4.
+  // verify them. They are empty if the holder declares none.
   std::string machine = {};
   std::string program = {};
 

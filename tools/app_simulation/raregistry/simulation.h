@@ -171,7 +171,7 @@ struct Application {
 
 Report Explore(const Options& options, const Application& application,
                const Tools& tools);
-// For tests that were compiled with release 1.4.
+// Existing object files link to this overload.
 Report Explore(const Options& options, const Application& application);
 
 // Returns the reason if the node fails.
