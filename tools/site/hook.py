@@ -7,6 +7,7 @@ import json
 import logging
 import os
 import re
+import subprocess
 from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, urlsplit
@@ -26,11 +27,28 @@ warn = logging.getLogger("mkdocs.hook").warning  # A warning fails a strict buil
 pages: dict[str, tuple[str, str, list[Any]]] = {}  # The title, HTML and headings.
 
 
+def untracked_files() -> set[Path]:
+    """Returns what the site must not publish. An unpacked release has no such files."""
+    if not (ROOT / ".git").exists():
+        return set()
+    command = ["git", "ls-files", "-z", "--others", "--directory"]
+    names = subprocess.check_output(command, cwd=ROOT, text=True)
+    return {ROOT / name for name in names.split("\0") if name}
+
+
+UNTRACKED = untracked_files()
+
+
+def listed(directory: Path, pattern: str) -> list[Path]:
+    paths = directory.glob(pattern)
+    return sorted(path for path in paths if UNTRACKED.isdisjoint([path, *path.parents]))
+
+
 def source_of(path: Path) -> str:
     """Returns a page's Markdown. A directory becomes a list, and a source file code."""
     title = f"# {path.relative_to(ROOT)}\n\n"
     if path.is_dir():
-        names = sorted(p.name for p in path.glob("[!.]*") if p.name != "__pycache__")
+        names = [file.name for file in listed(path, "[!.]*")]
         return title + "".join(f"- [`{name}`](<{name}>)\n" for name in names)
     text = path.read_text(encoding="utf-8", errors="replace")
     return text if path.suffix == ".md" else f"{title}~~~~~~~~\n{text}\n~~~~~~~~\n"
@@ -96,13 +114,14 @@ def on_files(files: Any, config: Any) -> None:
 
     for file in [file for file in files if file.abs_src_path.startswith(str(DOCS))]:
         files.remove(file)
-    for path in [*ROOT.glob("*.md"), *DOCS.rglob("*.md"), ROOT / config.extra_css[0]]:
+    manual = listed(ROOT, "*.md") + listed(DOCS, "**/*.md")
+    for path in [*manual, ROOT / config.extra_css[0]]:
         add(path)
 
 
 def on_nav(nav: Any, config: Any, files: Any) -> None:
-    listed = {ROOT / page.file.src_uri for page in nav.pages}
-    for path in sorted(set(DOCS.rglob("*.md")) - listed):
+    shown = {ROOT / page.file.src_uri for page in nav.pages}
+    for path in sorted(set(listed(DOCS, "**/*.md")) - shown):
         warn(f"{path} is not in the navigation. Add it to tools/site/mkdocs.yml.")
     nav.items.insert(-2, Link("C++ API", "api/index.html"))
 
