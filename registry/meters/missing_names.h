@@ -4,10 +4,12 @@
 #define RAREGISTRY_REGISTRY_METERS_MISSING_NAMES_H_
 
 #include <algorithm>
+#include <array>
 #include <map>
 #include <string>
 #include <utility>
 
+#include "raft/base/digest.h"
 #include "registry/meters/client_meter.h"
 
 namespace raregistry::registry {
@@ -29,8 +31,8 @@ class MissingNames {
     if (const auto* one = std::get_if<Lookup>(&read)) {
       if (++unsampled_ <= ++lookups_ / 64) return;
       Ask(client, one->registry, one->key, std::exchange(unsampled_, 0), now);
-    } else if (const auto* watch = std::get_if<Changes>(&read);
-               watch && watch->range == KeyRange::OfKey(watch->range.from)) {
+    } else if (const auto* watch = std::get_if<Changes>(&read)) {
+      // Python watches a pool by using its key as a prefix.
       Name* name = Ask(client, watch->registry, watch->range.from, 0, now);
       if (name == nullptr) return;
       name->watcher = client;
@@ -64,7 +66,8 @@ class MissingNames {
     bool lost = false;
     Revision removed;
     raft::Time removed_at;  // when the meter learned of that removal
-    uint32_t removals = 0;  // with less than kMemory in between
+    uint32_t removals = 0;  // less than kMemory apart, and mostly missed
+    int64_t misses = 0;     // minus the hits, since the last removal
     ConnectionId watcher;
     raft::Time watched_until;
   };
@@ -80,7 +83,8 @@ class MissingNames {
     }
     const bool absent = !HasHolder(node_.state(), *registry, key);
     // A search is slow. Watches ask rarely, so lookups must leave them some.
-    const bool may_search = absent && searches_ < (count == 0 ? 4 : 2);
+    const bool may_search =
+        absent && (count == 0 ? searches_ < 4 : Repeats(key) && searches_ < 2);
     const bool known = !names_.empty() && names_.contains({in, key});
     if (!(known || (may_search && names_.size() < 512)) ||
         !node_.Allows(client, {Right::kRead, in, KeyRange::OfKey(key)})) {
@@ -90,6 +94,7 @@ class MissingNames {
     if (may_search && now >= name.search_at) Search(*registry, key, now, &name);
     if (!absent) name.search_at = now;
     name.lost &= absent;
+    name.misses += (absent ? 1 : -1) * static_cast<int64_t>(count);
     const bool returns = name.removals >= 3 && now - name.removed_at < kMemory;
     const FailureMeter::Sender sender{Ranking::Shortened(in + "/" + key), ""};
     if (absent && count > 0 && (name.lost || returns)) {
@@ -100,6 +105,14 @@ class MissingNames {
     }
     failures_.OnRequests(sender, 0, count);
     return &name;
+  }
+
+  // Keys that are missed only once must not use up the searches.
+  bool Repeats(const std::string& key) {
+    raft::Digest digest;
+    digest.AddText(key);
+    const uint64_t hash = digest.value();
+    return std::exchange(missed_[hash % missed_.size()], hash) == hash;
   }
 
   // Finds the last removal. A holder may come and go between two lookups, so
@@ -122,8 +135,10 @@ class MissingNames {
                    cause == RemovalCause::kExpired;
       if (change.gone != Reason::kNone &&
           std::exchange(name->removed, change.revision) != change.revision) {
-        if (now - std::exchange(name->removed_at, now) >= kMemory)
+        const raft::Duration gap = now - std::exchange(name->removed_at, now);
+        if (std::exchange(name->misses, 0) < 0 || gap >= kMemory) {
           name->removals = 0;
+        }
         name->removals += change.registration.value == Value() ? 0 : 1;
       }
     }
@@ -135,6 +150,7 @@ class MissingNames {
   const Node& node_;
   std::map<std::pair<std::string, std::string>, Name> names_;
   FailureMeter failures_;  // Its senders are names.
+  std::array<uint64_t, 1021> missed_ = {};
   uint64_t unsampled_ = 0;
   uint64_t lookups_ = 0;   // in this second
   uint32_t searches_ = 0;  // likewise

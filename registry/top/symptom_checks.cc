@@ -287,10 +287,11 @@ void ReportFailing(const ClusterView& view, const NodeView& node,
       absl::StrCat(" (", Rate(row.per_second() * (is_slow ? 60.0F : 1.0F)),
                    is_slow ? "/min for " : "/s for ", row.seconds(), "s)");
   if (row.has_name()) {
-    return found->Add(
-        Condition::kRequestsFailing, "Clients keep asking ", node.name,
-        " in vain for ", view.Named("the name ", row.name(), "a name"), pace,
-        view.Named(", because ", row.detail()), "; see `registryctl history`");
+    return found->Add(Condition::kRequestsFailing, "Clients keep asking ",
+                      node.name, " in vain for ",
+                      view.Named("the name ", row.name(), "a name"), pace,
+                      view.Named(", because ", row.detail()),
+                      "; start its service, or stop its clients");
   }
   // The rate of a limit's refusals is the node's. Other rates are one client's.
   const std::string others = and_others ? " and of others" : "";

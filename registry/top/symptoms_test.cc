@@ -337,10 +337,10 @@ TEST_F(SymptomsTest, ALostNameStaysAbsentAmongManyOtherMisses) {
   Do(&db, Register{"services", "db"});
   Crash(db);
   Repeat(14, [&] {
-    for (int i = 0; i < 20; ++i) {
-      Send(shop, ReadRequest{Lookup{"services", std::to_string(i % 3)}});
-      Send(shop, ReadRequest{Lookup{"services", "db"}});
+    for (int i = 0; i < 10; ++i) {
+      Send(shop, ReadRequest{Lookup{"services", std::to_string(++serial)}});
     }
+    Send(shop, ReadRequest{Lookup{"services", "db"}});
   });
   ExpectThenClear(
       "requests_failing: .* the name services/db .*its last holder was lost");
@@ -356,7 +356,7 @@ TEST_F(SymptomsTest, AWatchedPoolIsLost) {
   Send(shop,
        ReadRequest{Changes{
            .registry = "pools",
-           .range = KeyRange::OfKey("web"),
+           .range = KeyRange::OfPrefix("web"),
            .after = world.replica(world.Leader()).node().state().applied(),
            .wait = kChangesWaitMax}});
   Pass(12'000);
@@ -387,6 +387,22 @@ TEST_F(SymptomsTest, AServiceThatComesAndGoesIsMissingButALockIsNot) {
   }
   EXPECT_THAT(Warnings(), Not(ContainsRegex("/(job|retired|never)")));
   ExpectThenClear("requests_failing: .* services/db .*keeps coming and going");
+}
+
+TEST_F(SymptomsTest, AServiceThatIsRestartedAndThenRetiredIsHealthy) {
+  Start();
+  const App shop = Connect(world.Leader(), "shop");
+  const auto look = [&] { Send(shop, ReadRequest{Lookup{"services", "db"}}); };
+  for (int run = 0; run < 4; ++run) {
+    App db = Open("db", 60'000);
+    Do(&db, CreateRegistry{"services"});
+    Do(&db, Register{"services", "db", "h:5432"});
+    Repeat(5, look);
+    Do(&db, EndSession{db.session});
+    Repeat(1, look);
+  }
+  Repeat(12, look);
+  EXPECT_EQ(Warnings(), "");
 }
 
 TEST_F(SymptomsTest, RollingRestartsAndTransfersAreHealthy) {
