@@ -31,7 +31,8 @@ class MissingNames {
     if (const auto* one = std::get_if<Lookup>(&read)) {
       if (++unsampled_ <= ++lookups_ / 64) return;
       Ask(client, one->registry, one->key, std::exchange(unsampled_, 0), now);
-    } else if (const auto* watch = std::get_if<Changes>(&read)) {
+    } else if (const auto* watch = std::get_if<Changes>(&read);
+               watch != nullptr && watch->wait > raft::Duration(0)) {
       // Python watches a pool by using its key as a prefix.
       Name* name = Ask(client, watch->registry, watch->range.from, 0, now);
       if (name == nullptr) return;
@@ -42,6 +43,7 @@ class MissingNames {
   // A watch counts as one lookup per second.
   void OnSecond(const ClientMeter& clients, raft::Time now) {
     lookups_ = searches_ = 0;
+    odds_ = 1 + std::exchange(candidates_, 0) / 4;
     std::erase_if(names_, [&](auto& one) { return now > one.second.until; });
     for (const auto& [id, name] : names_) {
       if (now < name.watched_until && !clients.NameOf(name.watcher).empty()) {
@@ -82,16 +84,18 @@ class MissingNames {
       return nullptr;
     }
     const bool absent = !HasHolder(node_.state(), *registry, key);
-    // A search is slow. Watches ask rarely, so lookups must leave them some.
-    const bool may_search =
-        absent && (count == 0 ? searches_ < 4 : Repeats(key) && searches_ < 2);
-    const bool known = !names_.empty() && names_.contains({in, key});
-    if (!(known || (may_search && names_.size() < 512)) ||
+    const auto found = names_.empty() ? names_.end() : names_.find({in, key});
+    const bool known = found != names_.end();
+    const bool searches =
+        absent &&
+        (known ? now >= found->second.search_at : names_.size() < 512) &&
+        (count == 0 ? searches_ < 4 : AdmitsSearch(key, now));
+    if (!(known || searches) ||
         !node_.Allows(client, {Right::kRead, in, KeyRange::OfKey(key)})) {
       return nullptr;
     }
     Name& name = names_[{in, key}];
-    if (may_search && now >= name.search_at) Search(*registry, key, now, &name);
+    if (searches) Search(*registry, key, now, &name);
     if (!absent) name.search_at = now;
     name.lost &= absent;
     name.misses += (absent ? 1 : -1) * static_cast<int64_t>(count);
@@ -107,12 +111,19 @@ class MissingNames {
     return &name;
   }
 
-  // Keys that are missed only once must not use up the searches.
-  bool Repeats(const std::string& key) {
+  // A search is slow, so lookups get two per second, and leave some to watches.
+  // Keys that are missed only once get none. Chance decides among the others,
+  // because a client may ask for them in a fixed order.
+  bool AdmitsSearch(const std::string& key, raft::Time now) {
     raft::Digest digest;
     digest.AddText(key);
-    const uint64_t hash = digest.value();
-    return std::exchange(missed_[hash % missed_.size()], hash) == hash;
+    const int64_t micros = (now - raft::Time()).value();
+    digest.Add(micros / kMemory.value());  // so that no collision lasts
+    const uint64_t id = digest.value();
+    if (std::exchange(missed_[id % missed_.size()], id) != id) return false;
+    ++candidates_;
+    digest.Add(micros);
+    return searches_ < 2 && digest.value() % odds_ == 0;
   }
 
   // Finds the last removal. A holder may come and go between two lookups, so
@@ -121,6 +132,7 @@ class MissingNames {
               Name* name) {
     ++searches_;
     name->until = now + kMemory;
+    name->search_at = now + raft::Millis(2'000);
     const ReadReply last = node_.history().ReadNewest(
         {.registry = in.name(), .range = KeyRange::OfKey(key), .newest = 1},
         in.created(), 0, nullptr);
@@ -133,8 +145,9 @@ class MissingNames {
       const RemovalCause cause = last.history->notes.front().cause;
       name->lost = cause == RemovalCause::kDisconnected ||
                    cause == RemovalCause::kExpired;
-      if (change.gone != Reason::kNone &&
-          std::exchange(name->removed, change.revision) != change.revision) {
+      // The removals of an ended session reach the history a little later.
+      if (change.gone == Reason::kNone) return;
+      if (std::exchange(name->removed, change.revision) != change.revision) {
         const raft::Duration gap = now - std::exchange(name->removed_at, now);
         if (std::exchange(name->misses, 0) < 0 || gap >= kMemory) {
           name->removals = 0;
@@ -152,8 +165,10 @@ class MissingNames {
   FailureMeter failures_;  // Its senders are names.
   std::array<uint64_t, 1021> missed_ = {};
   uint64_t unsampled_ = 0;
-  uint64_t lookups_ = 0;   // in this second
-  uint32_t searches_ = 0;  // likewise
+  uint64_t lookups_ = 0;     // in this second
+  uint32_t searches_ = 0;    // likewise
+  uint64_t candidates_ = 0;  // likewise
+  uint64_t odds_ = 1;
 };
 
 }  // namespace raregistry::registry

@@ -359,6 +359,10 @@ TEST_F(SymptomsTest, AWatchedPoolIsLost) {
            .range = KeyRange::OfPrefix("web"),
            .after = world.replica(world.Leader()).node().state().applied(),
            .wait = kChangesWaitMax}});
+  Send(
+      Connect(world.Leader(), "ctl"),
+      ReadRequest{Changes{
+          .registry = "pools", .range = KeyRange::OfKey("web"), .newest = 10}});
   Pass(12'000);
   EXPECT_THAT(Warnings(), HasSubstr("the name pools/web"));
   world.Close(shop.link);

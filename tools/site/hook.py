@@ -95,7 +95,8 @@ def on_files(files: Any, config: Any) -> None:
                 return match[0]
             to = (ROOT / name).parent / unquote(link) if link else path
             to = Path(os.path.normpath(to))
-            if not to.exists() or not to.is_relative_to(ROOT):
+            tracked = UNTRACKED.isdisjoint([to, *to.parents])
+            if not (tracked and to.exists() and to.is_relative_to(ROOT)):
                 warn(f"{name} links to the missing file {link}. Correct the link.")
                 return match[0]
             target = add(to)
