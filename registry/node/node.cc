@@ -102,9 +102,7 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const SnapshotWritten& written) {
             OnSnapshotWritten(written, effects);
           },
-          [&](const raft::SnapshotRead& read) {
-            OnSnapshotRead(read, effects);
-          },
+          [&](const raft::SnapshotRead& one) { OnSnapshotRead(one, effects); },
           [&](const raft::SnapshotStored& done) { StepRaft(done, effects); },
           [&](const StateReceived& received) {
             OnStateReceived(received, effects);
@@ -124,9 +122,7 @@ void Node::Step(const Event& event, Effects* effects) {
           [&](const AdminSecret& told) {
             access_.SetAdminSecret(told.secret_sha256);
           },
-          [&](const raft::ChangeMembers& change) {
-            OnEnrollment(change, effects);
-          },
+          [&](const raft::ChangeMembers& one) { OnEnrollment(one, effects); },
           [&](const raft::Founded& founded) { StepRaft(founded, effects); },
           [&](const StateMarksReceived& received) {
             OnStateMarks(received, effects);

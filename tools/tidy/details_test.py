@@ -64,7 +64,7 @@ def scan(paths: list[str]) -> set[str]:
     for path in paths:
         if not SKIPPED_FILES.search(os.path.basename(path)):
             source = pathlib.Path(path).read_text(encoding="utf-8")
-            directory = re.sub(r"(?<=registry/node)/.*", "", os.path.dirname(path))
+            directory = re.sub(r"/(access|messages)$", "", os.path.dirname(path))
             lines |= {f"{directory} {one}" for one in strings_in(source)}
     return lines
 
