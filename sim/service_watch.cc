@@ -60,9 +60,11 @@ void ServiceWatch::Poll(const FaultInjector& faults,
     healthy &= cluster.up(node) || !cluster.IsMember(node);
     changes += cluster.boots(node);
   }
-  // Nothing is demanded until the first election.
+  // Nothing is demanded until the first commit. A disk that is lost earlier can
+  // stall the cluster (registry/enrollment/README.md).
   const std::optional<uint32_t> leader = cluster.leader();
-  if (!std::exchange(has_formed_, has_formed_ || leader.has_value())) {
+  const bool has_committed = checker.state().applied() != raft::Index();
+  if (!std::exchange(has_formed_, has_formed_ || has_committed)) {
     changes_ = changes;
     return;
   }

@@ -8,6 +8,7 @@
 #include "registry/actors/activations.h"
 #include "registry/actors/actor_environment.h"
 #include "registry/actors/batch_execution.h"
+#include "registry/calls/calls.h"
 
 namespace raregistry::sim {
 namespace {
@@ -72,6 +73,11 @@ bool CallService::HasFailed(const Call& call,
     case registry::Error::kNotFound:
       return call.method.has_value();
     case registry::Error::kOutcomeUnknown:
+      // The server's handler has run, and this is its result.
+      if (!call.method.has_value() &&
+          done.text.starts_with(registry::kServerFailed)) {
+        return false;
+      }
       // Its handler may still run, and a volatile actor keeps the changes of a
       // handler that throws.
       return hosts_->BusyAt(call.registry, call.key) < calm_->now() &&
