@@ -1,5 +1,9 @@
 #include "net/library/server_for_tests.h"
 
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
@@ -23,6 +27,24 @@ struct ServerForTests::Impl {
   std::unique_ptr<net::Server> server;
   std::string endpoint;
   std::thread thread;
+  // Bound to the client port, but not listening. It keeps other sockets from
+  // getting that port while the server is stopped.
+  int reservation = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+  ~Impl() { close(reservation); }
+
+  std::string ReserveAddress() const {
+    const int on = 1;
+    sockaddr_in address{.sin_family = AF_INET,
+                        .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof(address);
+    auto* generic = reinterpret_cast<sockaddr*>(&address);
+    CHECK_EQ(setsockopt(reservation, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)),
+             0);
+    CHECK_EQ(bind(reservation, generic, size), 0);
+    CHECK_EQ(getsockname(reservation, generic, &size), 0);
+    return "127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+  }
 };
 
 ServerForTests::ServerForTests() : impl_(std::make_unique<Impl>()) {
@@ -34,7 +56,8 @@ ServerForTests::ServerForTests() : impl_(std::make_unique<Impl>()) {
   options.self = {1, 1};
   options.replica.data_dir = dir;
   options.replica.cluster = raft::ClusterId(77);
-  options.replica.members = {{options.self, "127.0.0.1:0", "127.0.0.1:0"}};
+  options.replica.members = {
+      {options.self, "127.0.0.1:0", impl_->ReserveAddress()}};
   options.replica.storage.segment_bytes = 1 << 20;
   net::PosixVfs vfs;
   CHECK(raft::storage::Format(
@@ -56,7 +79,6 @@ void ServerForTests::Start() {
   }
   impl_->server = *std::move(server);
   impl_->endpoint = impl_->server->client_address();
-  impl_->options.replica.members[0].client_address = impl_->endpoint;
   impl_->thread =
       std::thread([this] { EXPECT_TRUE(impl_->server->Run().ok()); });
 }
