@@ -133,8 +133,9 @@ class StatusChecks {
         if (!name.starts_with(kPrefix) || count == 0) continue;
         const std::string reason = name.substr(kPrefix.size());
         if (CounterValue(*status, counters::kFramesQuiet, reason) >=
-            kQuietSeconds)
+            kQuietSeconds) {
           continue;
+        }
         Say(kInvalidFrames, ToString(status->node), " rejected ", count,
             " invalid network messages: ", reason);
       }
