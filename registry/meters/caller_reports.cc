@@ -67,22 +67,20 @@ void CallerReports::Attribute(const Node& node, ConnectionId client,
 
 void CallerReports::Add(ConnectionId client, top::CallerReport report,
                         raft::Time now) {
-  const auto own = reports_.try_emplace(report.account()).first;
-  if (own->second.insert_or_assign(client, Entry{std::move(report), now})
-          .second) {
-    ++size_;
-  }
-  if (size_ <= kReportsMax) return;
+  OfAccount& own = reports_[report.account()];
+  own[client] = {std::move(report), now};
+  size_t size = 0;
+  for (const auto& [account, reports] : reports_) size += reports.size();
+  if (size <= kReportsMax) return;
   const auto largest = std::ranges::max_element(
       reports_, {}, [](const auto& one) { return one.second.size(); });
   largest->second.erase(largest->second.begin());
   if (largest->second.empty()) reports_.erase(largest);
-  --size_;
 }
 
 void CallerReports::Expire(raft::Time now) {
   for (auto& [account, reports] : reports_) {
-    size_ -= std::erase_if(reports, [now](const auto& entry) {
+    std::erase_if(reports, [now](const auto& entry) {
       return now - entry.second.received > kCallerReportLifetime;
     });
   }

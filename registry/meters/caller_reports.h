@@ -40,7 +40,6 @@ class CallerReports {
   using OfAccount = std::map<ConnectionId, Entry>;
 
   std::map<std::string, OfAccount> reports_;  // none is empty
-  size_t size_ = 0;
 };
 
 }  // namespace raregistry::registry

@@ -4,6 +4,7 @@
 #include <functional>
 #include <utility>
 
+#include "registry/meters/ranking.h"
 #include "registry/protocol/protocol.h"
 
 namespace raregistry::registry {
@@ -65,16 +66,6 @@ FailureCause LimitBehind(Error error, std::string_view detail) {
   return detail.starts_with(kDiskFull) || detail.starts_with(kDiskOrMemoryFull)
              ? Failing::STORAGE
              : Failing::OTHER_LIMIT;
-}
-
-// One step of a majority vote. Returns whether the challenger takes over.
-bool WinsVote(bool same, uint64_t count, uint64_t* votes) {
-  if (!same && count > *votes) {
-    *votes = count - *votes;
-    return true;
-  }
-  *votes = same ? *votes + count : *votes - count;
-  return false;
 }
 
 }  // namespace
@@ -211,13 +202,13 @@ void FailureMeter::OnFailure(FailureCause cause, const Sender& sender,
   }
   streak.seconds[0].failed += count;
   detail = TruncatedAtCharacter(detail, kFailureDetailBytesMax);
-  if (WinsVote(streak.error == error && streak.detail == detail, count,
+  if (Outvotes(streak.error == error && streak.detail == detail, count,
                &streak.error_votes)) {
     streak.error = error;
     streak.detail = detail;
   }
   if (streak.sender != sender) streak.age_of_sender = 0;
-  if (WinsVote(streak.sender == sender, count, &streak.sender_votes)) {
+  if (Outvotes(streak.sender == sender, count, &streak.sender_votes)) {
     streak.sender = sender;
   }
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "registry/meters/call_source.h"
+#include "registry/meters/program_meter.h"
 #include "registry/meters/ranking.h"
 
 namespace raregistry::registry {
@@ -23,12 +24,6 @@ constexpr uint64_t kBurstMicros = 5'000'000;
 
 // False for NaN too.
 bool IsRate(float rate) { return rate >= 0 && rate <= 1e9F; }
-
-std::string NameOfSession(const StateMachine& state, uint64_t session) {
-  const ProgramIdentity* identity = state.FindIdentity(SessionId(session));
-  return identity != nullptr ? Ranking::Shortened(DisplayName(*identity))
-                             : "session " + std::to_string(session);
-}
 
 std::string NameOfCaller(const StateMachine& state, uint64_t caller_session) {
   const CallSource caller = CallSource::FromWire(caller_session);

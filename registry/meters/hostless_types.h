@@ -7,7 +7,6 @@
 #include <string>
 
 #include "raregistry/registry/meters/top.pb.h"
-#include "registry/meters/missing_names.h"
 #include "registry/node/node.h"
 
 namespace raregistry::registry {
@@ -21,8 +20,7 @@ class HostlessTypes {
     if (!IsEmptyHostList(state, name)) return;
     Polls& polls = polls_.try_emplace(name, Polls{now}).first->second;
     if (now - polls.last <= kHostPollGapMax) {
-      polls.waited =
-          raft::Duration(polls.waited.value() + (now - polls.last).value());
+      polls.waited = polls.waited + (now - polls.last).value();
       polls.last_rapid = now;
     }
     polls.last = now;
@@ -35,7 +33,6 @@ class HostlessTypes {
   }
   void AddTo(const Node& node, top::NodeReport* out) const {
     const StateMachine& state = node.state();
-    size_t listed = 0;
     for (const auto& [created, registry] : state.registries()) {
       const std::string& name = registry.name();
       if (!IsEmptyHostList(state, name)) continue;
@@ -49,7 +46,7 @@ class HostlessTypes {
       }
       if (waited < kHostlessGrace) continue;
       out->add_hostless_types(type);
-      if (++listed == kTypesMax) return;
+      if (out->hostless_types_size() == kTypesMax) return;
     }
   }
 
@@ -58,7 +55,7 @@ class HostlessTypes {
   static constexpr raft::Duration kHostlessGrace = raft::Millis(2'000);
   static constexpr raft::Duration kHostPollGapMax = raft::Millis(600);
   static constexpr raft::Duration kDemandMemory = raft::Millis(5'000);
-  static constexpr size_t kTypesMax = 20;
+  static constexpr int kTypesMax = 20;
 
   struct Polls {
     raft::Time last;
@@ -71,7 +68,7 @@ class HostlessTypes {
     if (!name.ends_with(kActorHostsSuffix)) return false;
     const auto* hosts = state.FindRegistry(name);
     return hosts != nullptr && hosts->kind() == RegistryKind::kDuplicate &&
-           !HasHolder(state, *hosts, kActorHostsKey);
+           state.HolderOf(hosts->created(), kActorHostsKey) == nullptr;
   }
 
   std::map<std::string, Polls> polls_;  // by the name of an existing host list

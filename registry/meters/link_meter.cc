@@ -1,6 +1,7 @@
 #include "registry/meters/link_meter.h"
 
 #include <algorithm>
+#include <numeric>
 #include <optional>
 #include <utility>
 
@@ -60,8 +61,8 @@ void LinkMeter::AddTo(top::NodeReport* out) const {
     added->set_usual_micros(usual);
     // One outage, or a few pauses of a busy machine, are no loss of packets.
     if (std::ranges::count(link.missed_us, 0) <= 3) {
-      int64_t sum = 0;
-      for (const int64_t us : link.missed_us) sum += us;
+      const auto sum =
+          std::reduce(link.missed_us.begin(), link.missed_us.end());
       added->set_missed_percent(std::min<int64_t>(sum / 100'000, 100));
     }
     // The first response after a reconnection may have waited long.

@@ -14,14 +14,6 @@
 
 namespace raregistry::registry {
 
-inline bool HasHolder(const StateMachine& state, const Registry& registry,
-                      std::string_view key) {
-  bool absent = true;
-  registry.ForEachUnder(
-      key, [&](const Record& record) { return absent = state.Ended(record); });
-  return !absent;
-}
-
 class MissingNames {
  public:
   explicit MissingNames(const Node* node) : node_(*node) {}
@@ -83,7 +75,7 @@ class MissingNames {
         (count == 0 && registry->kind() == RegistryKind::kUnique)) {
       return nullptr;
     }
-    const bool absent = !HasHolder(node_.state(), *registry, key);
+    const bool absent = !node_.state().HolderOf(registry->created(), key);
     const auto found = names_.empty() ? names_.end() : names_.find({in, key});
     const bool known = found != names_.end();
     const bool searches =

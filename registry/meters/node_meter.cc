@@ -1,12 +1,10 @@
 #include "registry/meters/node_meter.h"
 
-#include <algorithm>
 #include <map>
 #include <optional>
 #include <string_view>
 #include <utility>
 #include <variant>
-#include <vector>
 
 #include "registry/meters/caller_reports.h"
 #include "registry/meters/client_meter.h"
@@ -64,10 +62,14 @@ void AddMemory(const Node& node, top::NodeReport* out) {
   for (auto& [sum, row] : largest) *out->add_registries() = std::move(row);
 }
 
+// Removes the text that needs the `cluster` permission.
 void Redact(const StateMachine& state, top::NodeReport* out) {
   out->set_redacted(true);
-  UpkeepMeter::Redact(out->mutable_upkeep());
   HostReports::Redact(state, out);
+  for (top::MessageTrouble& one : *out->mutable_upkeep()->mutable_messages()) {
+    one.clear_type();
+    one.clear_error();
+  }
   for (top::ClientLoad& client : *out->mutable_clients()) {
     client.clear_name();
     client.clear_account();

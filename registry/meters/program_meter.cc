@@ -25,7 +25,20 @@ uint64_t DigestOfNonce(std::string_view nonce) {
   return digest.value();
 }
 
+std::optional<ActFor> ActForAt(const raft::Raft& raft, Revision index) {
+  if (index <= raft.base().index || index > raft.last_index()) return {};
+  auto command = DecodeCommand(raft.entry(index).payload.view());
+  auto* act = command ? std::get_if<ActFor>(&command->operation) : nullptr;
+  return act != nullptr ? std::optional(std::move(*act)) : std::nullopt;
+}
+
 }  // namespace
+
+std::string NameOfSession(const StateMachine& state, uint64_t session) {
+  const ProgramIdentity* identity = state.FindIdentity(SessionId(session));
+  return identity != nullptr ? Ranking::Shortened(DisplayName(*identity))
+                             : "session " + std::to_string(session);
+}
 
 std::string WithoutProcessId(std::string name) {
   const size_t end = name.rfind(']');
@@ -64,13 +77,9 @@ bool ProgramMeter::OnKeepAlive(const KeepAliveRequest& request,
 // session, that entry also registers its first name.
 void ProgramMeter::OnExpired(const SessionDeparture& lost, bool renewed,
                              raft::Time now) {
-  const Revision opened(lost.session.value());
-  if (lost.names != 1 || opened <= node_.raft().base().index) return;
-  const std::optional<Command> command =
-      DecodeCommand(node_.raft().entry(opened).payload.view());
-  const auto* act =
-      command ? std::get_if<ActFor>(&command->operation) : nullptr;
-  if (act == nullptr || !act->ttl.has_value()) return;
+  if (lost.names != 1) return;
+  const auto act = ActForAt(node_.raft(), Revision(lost.session.value()));
+  if (!act.has_value() || !act->ttl.has_value()) return;
   const auto* first = std::get_if<Register>(&act->what);
   if (first == nullptr) return;
   const std::string name = first->registry + "/" + first->key;
@@ -117,13 +126,8 @@ void ProgramMeter::Sweep() {
 }
 
 uint64_t ProgramMeter::SessionEndedBy(Revision index, bool of_hold) const {
-  const raft::Raft& raft = node_.raft();
-  if (index <= raft.base().index || index > raft.last_index()) return 0;
-  const std::optional<Command> command =
-      DecodeCommand(raft.entry(index).payload.view());
-  const auto* act =
-      command ? std::get_if<ActFor>(&command->operation) : nullptr;
-  return act != nullptr && std::holds_alternative<EndSession>(act->what) &&
+  const auto act = ActForAt(node_.raft(), index);
+  return act.has_value() && std::holds_alternative<EndSession>(act->what) &&
                  (act->held != Revision()) == of_hold
              ? DigestOfNonce(act->nonce)
              : 0;

@@ -20,6 +20,7 @@ namespace raregistry::registry {
 // Turns the default name "program[PID]@machine" into one that survives a
 // restart.
 std::string WithoutProcessId(std::string name);
+std::string NameOfSession(const StateMachine& state, uint64_t session);
 
 class ProgramMeter {
  public:

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "registry/meters/program_meter.h"
 #include "registry/meters/ranking.h"
 
 namespace raregistry::registry {
@@ -186,14 +187,11 @@ void QueueMeter::AddTo(const StateMachine& state, raft::Time now,
     if (lock.waiters == 0) break;
     const SessionId holder =
         state.HolderOf(lock.registry, lock.key)->pid().session;
-    const ProgramIdentity* identity = state.FindIdentity(holder);
     top::LockQueue* row = out->add_lock_queues();
     row->set_registry(state.NameOf(lock.registry));
     row->set_key(Ranking::Shortened(lock.key));
     row->set_waiters(lock.waiters);
-    row->set_holder(identity != nullptr
-                        ? Ranking::Shortened(DisplayName(*identity))
-                        : "session " + std::to_string(holder.value()));
+    row->set_holder(NameOfSession(state, holder.value()));
     row->set_held_micros((now - lock.token_seen).value());
     row->set_stuck(lock.stuck);
   }

@@ -35,16 +35,6 @@ uint64_t HashOfKey(std::string_view key) {
   return mix(mix(hash ^ last));
 }
 
-// One step of a majority vote. Returns whether the challenger takes over.
-bool Outvotes(bool same, uint64_t weight, uint64_t* votes) {
-  if (!same && weight > *votes) {
-    *votes = weight - *votes;
-    return true;
-  }
-  *votes = same ? *votes + weight : *votes - weight;
-  return false;
-}
-
 }  // namespace
 
 void Ranking::Text::Set(std::string_view text) {
@@ -111,7 +101,5 @@ std::vector<Ranking::Row> Ranking::Top(size_t rows_max) const {
   }
   return rows;
 }
-
-void Ranking::Clear() { slots_.clear(); }
 
 }  // namespace raregistry::registry

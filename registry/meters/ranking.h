@@ -16,6 +16,16 @@
 
 namespace raregistry::registry {
 
+// One step of a majority vote. Returns whether the challenger takes over.
+inline bool Outvotes(bool same, uint64_t weight, uint64_t* votes) {
+  if (!same && weight > *votes) {
+    *votes = weight - *votes;
+    return true;
+  }
+  *votes = same ? *votes + weight : *votes - weight;
+  return false;
+}
+
 class Ranking {
  public:
   static constexpr size_t kTextBytesMax = 96;
@@ -46,7 +56,7 @@ class Ranking {
              std::string_view label = {}, uint64_t caller = 0);
   // Returns the heaviest keys first.
   std::vector<Row> Top(size_t rows_max) const;
-  void Clear();
+  void Clear() { slots_.clear(); }
 
  private:
   struct Text {

@@ -1,7 +1,6 @@
 #include "registry/meters/upkeep_meter.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "registry/meters/ranking.h"
 
@@ -171,13 +170,6 @@ void UpkeepMeter::AddTo(const Node& node, raft::Time now,
     absence->set_micros((now - since).value());
   }
   AddMessageTrouble(node, out);
-}
-
-void UpkeepMeter::Redact(top::Upkeep* out) {
-  for (top::MessageTrouble& one : *out->mutable_messages()) {
-    one.clear_type();
-    one.clear_error();
-  }
 }
 
 }  // namespace raregistry::registry

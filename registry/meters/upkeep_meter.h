@@ -16,8 +16,6 @@ class UpkeepMeter {
 
   void OnTurnEnd(const raft::Raft& raft, raft::Time now);
   void AddTo(const Node& node, raft::Time now, top::Upkeep* out) const;
-  // Removes the text that needs the `cluster` permission.
-  static void Redact(top::Upkeep* out);
 
  private:
   struct Missing {

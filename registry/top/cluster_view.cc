@@ -60,7 +60,7 @@ ClusterView::ClusterView(const std::vector<MemberReport>& members) {
     if (!member.status) continue;
     NodeView& node = nodes.back();
     const StatusReply& status = *member.status;
-    ++responded;
+    statuses.push_back({node.name, &status});
     latest = std::max(latest, std::pair(status.term, status.leader));
     node.has_report =
         !status.top.empty() && node.report.ParseFromString(status.top);

@@ -11,6 +11,7 @@
 #include "raregistry/registry/meters/top.pb.h"
 #include "registry/top/failure_view.h"
 #include "registry/top/member_report.h"
+#include "registry/top/status_checks.h"
 
 namespace raregistry::registry {
 
@@ -87,7 +88,7 @@ struct ClusterView {
   RequestRates requests;
   raft::NodeId leader;
   const NodeView* leading = nullptr;  // The leader, if it has responded.
-  size_t responded = 0;
+  EndpointStatuses statuses;          // Of the members that have responded.
   bool detailed = true;
 };
 

@@ -1,19 +1,11 @@
 #include "registry/top/findings.h"
 
 #include <algorithm>
-#include <utility>
 
 namespace raregistry::registry {
 
-void Findings::Add(TopWarning finding) {
-  found_.insert(finding.condition);
-  all_.push_back(std::move(finding));
-}
-
-bool Findings::HasWarnings() const {
-  return std::ranges::any_of(found_, [](Condition condition) {
-    return SpecOf(condition).severity != Severity::kNotice;
-  });
+bool Findings::Has(Condition condition) const {
+  return std::ranges::count(all_, condition, &TopWarning::condition) > 0;
 }
 
 std::vector<TopWarning> Findings::Sorted(bool notices) const {

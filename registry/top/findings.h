@@ -2,9 +2,9 @@
 #ifndef RAREGISTRY_REGISTRY_TOP_FINDINGS_H_
 #define RAREGISTRY_REGISTRY_TOP_FINDINGS_H_
 
-#include <set>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/str_cat.h"
@@ -31,10 +31,9 @@ class Findings {
   void Add(Condition condition, const Parts&... parts) {
     Add({condition, absl::StrCat(parts..., ".")});
   }
-  void Add(TopWarning finding);
+  void Add(TopWarning finding) { all_.push_back(std::move(finding)); }
 
-  bool Has(Condition condition) const { return found_.contains(condition); }
-  bool HasWarnings() const;
+  bool Has(Condition condition) const;
   // In the order in which they were added.
   const std::vector<TopWarning>& all() const { return all_; }
   // In the order of the table of conditions.
@@ -45,7 +44,6 @@ class Findings {
   std::vector<TopWarning> Sorted(bool notices) const;
 
   std::vector<TopWarning> all_;
-  std::set<Condition> found_;
 };
 
 // Writes an array into an object that the caller has opened.

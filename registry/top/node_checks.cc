@@ -105,7 +105,7 @@ class NodeChecks {
     if (view_.nodes.empty()) {
       return found_.Add(kNoStatus, "This node has not joined a cluster yet");
     }
-    if (view_.responded == 0) {
+    if (view_.statuses.empty()) {
       if (std::ranges::any_of(view_.nodes, HasResponded)) {
         return found_.Add(kNoStatus,
                           "The members refuse to give their status, so the "
@@ -120,7 +120,7 @@ class NodeChecks {
       return found_.Add(kElection, "The voters are electing a leader");
     }
     found_.Add(kNoLeader, "The cluster has no leader, so requests fail; ",
-               view_.responded, " of ", view_.nodes.size(),
+               view_.statuses.size(), " of ", view_.nodes.size(),
                " members responded");
   }
 
@@ -330,12 +330,7 @@ class NodeChecks {
   }
 
   void AddWhatStatusSays() {
-    EndpointStatuses answers;
-    for (const NodeView& node : view_.nodes) {
-      const auto& status = node.member->status;
-      if (status) answers.push_back({node.name, &*status});
-    }
-    std::vector<TopWarning> findings = CheckStatuses(answers);
+    std::vector<TopWarning> findings = CheckStatuses(view_.statuses);
     std::erase_if(findings,
                   [this](const TopWarning& one) { return IsCovered(one); });
     for (TopWarning& one : findings) found_.Add(AsSentence(std::move(one)));

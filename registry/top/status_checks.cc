@@ -126,16 +126,15 @@ class StatusChecks {
   }
 
   void CheckFrames() {
-    constexpr uint64_t kQuietSeconds = 30;
+    const uint64_t window = SpecOf(kInvalidFrames).window_seconds;
     constexpr std::string_view kPrefix = counters::kFramesRefused.name;
     for (const StatusReply* status : statuses_) {
       for (const auto& [name, count] : status->counters) {
         if (!name.starts_with(kPrefix) || count == 0) continue;
         const std::string reason = name.substr(kPrefix.size());
-        if (CounterValue(*status, counters::kFramesQuiet, reason) >=
-            kQuietSeconds) {
-          continue;
-        }
+        const auto quiet =
+            CounterValue(*status, counters::kFramesQuiet, reason);
+        if (quiet >= window) continue;
         Say(kInvalidFrames, ToString(status->node), " rejected ", count,
             " invalid network messages: ", reason);
       }

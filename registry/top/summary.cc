@@ -49,12 +49,7 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
       "nodes",
       {"node", "role", "state", "requests_per_second", "refused_per_second",
        "sync_us", "commit_us", "round_trip_us", "failed_per_second", "age_us"}};
-  EndpointStatuses answers;
-  for (const NodeView& node : view.nodes) {
-    const auto& status = node.member->status;
-    if (status) answers.push_back({node.name, &*status});
-  }
-  if (const auto spare = SpareVoters(answers)) summary->spare_voters = *spare;
+  if (auto spare = SpareVoters(view.statuses)) summary->spare_voters = *spare;
   uint64_t all_refused = 0;
   for (const NodeView& node : view.nodes) {
     const auto& [member, name, report, has_report, link] = node;
@@ -67,7 +62,7 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
     if (IsOutOfReach(view, node)) state = "no data";
     if (member->status) {
       role = std::string(RoleName(member->status->role));
-      if (IsLearner(answers, member->status->node)) role = "learner";
+      if (IsLearner(view.statuses, member->status->node)) role = "learner";
       state = has_report ? "ok" : "no data";
     }
     table.rows.push_back({name, role, state, has_report ? requests : TopCell(),
@@ -185,7 +180,7 @@ TopSummary SummarizeTop(const std::vector<MemberReport>& members,
   CheckReach(view, &found);
   CheckHosts(view, &found);
   CheckSymptoms(view, &found);
-  if (!found.HasWarnings()) NoteMainClient(view, &found);
+  if (found.Warnings().empty()) NoteMainClient(view, &found);
   summary.warnings = found.Warnings();
   summary.notices = found.Notices();
   AddNodes(view, &summary);
