@@ -1,7 +1,6 @@
 #include "registry/meters/link_meter.h"
 
 #include <algorithm>
-#include <numeric>
 #include <optional>
 #include <utility>
 
@@ -61,8 +60,8 @@ void LinkMeter::AddTo(top::NodeReport* out) const {
     added->set_usual_micros(usual);
     // One outage, or a few pauses of a busy machine, are no loss of packets.
     if (std::ranges::count(link.missed_us, 0) <= 3) {
-      const auto sum =
-          std::reduce(link.missed_us.begin(), link.missed_us.end());
+      int64_t sum = 0;
+      for (const int64_t us : link.missed_us) sum += us;
       added->set_missed_percent(std::min<int64_t>(sum / 100'000, 100));
     }
     // The first response after a reconnection may have waited long.

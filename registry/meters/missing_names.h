@@ -72,7 +72,8 @@ class MissingNames {
     const Registry* registry = node_.state().FindRegistry(in);
     // The watcher of a unique name may only want to know when it is free.
     if (registry == nullptr || key.size() > kKeyBytesMax ||
-        (count == 0 && registry->kind() == RegistryKind::kUnique)) {
+        (count == 0 && registry->kind() == RegistryKind::kUnique) ||
+        !node_.Allows(client, {Right::kRead, in, KeyRange::OfKey(key)})) {
       return nullptr;
     }
     const bool absent = !node_.state().HolderOf(registry->created(), key);
@@ -82,10 +83,7 @@ class MissingNames {
         absent &&
         (known ? now >= found->second.search_at : names_.size() < 512) &&
         (count == 0 ? searches_ < 4 : AdmitsSearch(key, now));
-    if (!(known || searches) ||
-        !node_.Allows(client, {Right::kRead, in, KeyRange::OfKey(key)})) {
-      return nullptr;
-    }
+    if (!known && !searches) return nullptr;
     Name& name = names_[{in, key}];
     if (searches) Search(*registry, key, now, &name);
     if (!absent) name.search_at = now;
