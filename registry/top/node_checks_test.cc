@@ -156,6 +156,16 @@ TEST_F(NodeChecksTest, TopKnowsWhatStatusKnows) {
       JsonHas(R"(],"warnings_omitted":0,"notices":[{"kind":"version_held")"));
 }
 
+TEST_F(NodeChecksTest, AStalledVoterSaysThatItWaitsForMemory) {
+  const auto names_memory = [this] {
+    return SaidByStatus().at(0).text.find("memory") != std::string::npos;
+  };
+  AddCounter(&StatusOf(1), counters::kStalled, 1, "n2");
+  EXPECT_FALSE(names_memory());
+  AddCounter(&StatusOf(1), counters::kWaitsForMemory, 1);
+  EXPECT_TRUE(names_memory());
+}
+
 TEST_F(NodeChecksTest, DisputedStatesAreCritical) {
   AddCounter(&StatusOf(1), counters::kStatesDisputed, 1);
   ASSERT_EQ(Summary().warnings.size(), 1U);

@@ -8,6 +8,8 @@
 
 #include "gtest/gtest.h"
 #include "registry/node/testing/access_fixture.h"
+#include "registry/protocol/counters.h"
+#include "registry/protocol/life.h"
 
 namespace raregistry::registry {
 namespace {
@@ -121,6 +123,27 @@ TEST_F(AccessTest, ANodeOfRelease12DecidesAsThatDid) {
 }
 
 // ----------------------------------------------------- sessions of `anonymous`
+
+TEST_F(AccessTest, TheUpkeepOfAFrontEndIsNoAnonymousRequest) {
+  Start();
+  const auto count = [&] {
+    return CounterValue(
+        world->As<StatusReply>(Ask(leader, kAdmin, StatusRequest{})),
+        counters::kAnonymousRequests);
+  };
+  for (const std::string life : {"http-relay", "of-a-program"}) {
+    OpenSession open = NewSession();
+    open.nonce = WithLife(open.nonce, life);
+    const SessionId session =
+        world
+            ->As<CommandReply>(Ask(leader, kAnonymousClient, Encoded({}, open)))
+            .session;
+    const uint64_t before = count();
+    Ask(leader, kAnonymousClient, KeepAliveRequest{session});
+    EXPECT_EQ(Do(kAnonymousClient, session, EndSession{}), Error::kOk);
+    EXPECT_EQ(count() - before, life == "http-relay" ? 0U : 2U) << life;
+  }
+}
 
 TEST_F(AccessTest, AnonymousReadsTheLeaseOfItsSessionButNoAddress) {
   Start();
