@@ -36,7 +36,8 @@ enum class Incident : uint8_t {
   kVictimFails,
   kLeaderDies,
   kDisks,
-  kFaults
+  kFaults,
+  kHungJob = kIncidentsInTurn - 1
 };
 
 class IncidentDrawing {
@@ -76,6 +77,8 @@ class IncidentDrawing {
       AddDyingLeaders();
     } else if (incident == Incident::kDisks) {
       AddBadDisks();
+    } else if (incident == Incident::kHungJob) {
+      AddHungJob();
     } else {
       AddLastingFaults();
     }
@@ -178,6 +181,13 @@ class IncidentDrawing {
       spec_.Set("lease_ms", 2'000);
       Draw("victim_pause_ms", 2'500, 4'000);
     }
+  }
+
+  // The queue takes a while to outgrow any set of standbys.
+  void AddHungJob() {
+    spec_.Set("hung_job", 1);
+    scenario_.plan.heal_at_us += 15 * kSecond;
+    scenario_.config.length_us += 15 * kSecond;
   }
 
   void AddDyingLeaders() {

@@ -58,6 +58,7 @@ constexpr IncidentCause kIncidentCauses[] = {
     {"write_bytes", 60'000},
     {"message_bytes", 60'000},  // These messages are due at the heal.
     {"victim_down"},  // The bystander's lookups need the victim's name.
+    {"hung_job"},     // The victim's jobs queue for the bystander's lock.
     {"victim_life_ms", 10'000, false},
     {"victim_pause_ms", 10'000, false},  // and then it runs for as long
 };
@@ -230,6 +231,10 @@ class IncidentsWorkload : public ProgramWorkload {
     load->write_bytes += spec_.Get("write_bytes");
     load->message_bytes = spec_.Get("message_bytes");
     if (load->message_bytes > 0) load->messages_due = heal_;
+    load->queues = spec_.Has("hung_job");
+    if (load->queues) {
+      load->per_second[kContests] = 1;
+    }
     if (spec_.Has("no_method")) load->method = kMissingMethod;
     if (spec_.Has("no_type")) load->type = "ordres";
     if (spec_.Has("no_type") && spec_.Has("server")) load->server = "sevrer";

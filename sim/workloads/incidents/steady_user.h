@@ -9,6 +9,7 @@
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "registry/actors/actor_environment.h"
@@ -23,13 +24,14 @@ inline constexpr char kSteadyServer[] = "server";
 
 struct SteadyLoad {
   // A contest is an attempt to take the lock of `rival`, or a comparison that
-  // fails. No rule counts it.
+  // fails. No rule counts it, unless it `queues`.
   enum Kind : uint8_t { kCalls, kWrites, kReads, kMessages, kContests, kKinds };
 
   std::array<uint32_t, kKinds> per_second = {};
   raft::Duration timeout = {};
   std::string rival = {};
   bool needs_rival = false;  // A read fails if the lock of `rival` is free.
+  bool queues = false;       // Each contest is a job that waits for that lock.
   std::string type = kSharedType;
   std::string registry = kSharedNames;
   std::string method = "work";
@@ -56,7 +58,8 @@ class SteadyUser : public Neighbor {
         results_{{{account + "'s calls"},
                   {account + "'s writes"},
                   {account + "'s reads"},
-                  {account + "'s messages"}}} {}
+                  {account + "'s messages"},
+                  {account + "'s jobs"}}} {}
 
   // Runs kSteadyServer too. Call this before Start, and never kill it then.
   void Serve() {
@@ -67,9 +70,7 @@ class SteadyUser : public Neighbor {
     load_ = std::move(load);
     self_.Wake();
   }
-  const std::array<RequestResults, kContests>& results() const {
-    return results_;
-  }
+  const std::array<RequestResults, kKinds>& results() const { return results_; }
   Instant last_failure() const { return last_failure_; }
   void Count(Counters* counters) const override {
     AddCounter("contests_lost", contests_lost_, counters);
@@ -78,6 +79,8 @@ class SteadyUser : public Neighbor {
  private:
   static constexpr uint64_t kActorKeys = 4;
   static constexpr uint64_t kRecordKeys = 16;
+  // A shorter queue may consist of standbys, so its jobs have not failed.
+  static constexpr size_t kStandbysMax = 15;
 
   struct Open {
     size_t kind = 0;
@@ -95,6 +98,7 @@ class SteadyUser : public Neighbor {
 
   void Begin() override {
     open_.clear();
+    queued_.clear();
     lock_ = 0;
     if (!serves_) return;
     self_->Do(registry::HoldName{.held = registry::HeldId(++last_id_),
@@ -116,6 +120,9 @@ class SteadyUser : public Neighbor {
                                    .lock = true,
                                    .waits = true});
     }
+    for (; !load_.queues && !queued_.empty(); queued_.pop_back()) {
+      self_->Do(registry::ReleaseName{queued_.back()});
+    }
     raft::Time next = lock_ == 0 ? lock_due_ : raft::Time::Never();
     for (size_t kind = 0; kind < kKinds; ++kind) {
       if (load_.per_second[kind] == 0) continue;
@@ -130,7 +137,23 @@ class SteadyUser : public Neighbor {
     return next;
   }
 
+  void QueueJob() {
+    const Instant now = context_->scheduler->now();
+    self_->Do(registry::HoldName{.held = queued_.emplace_back(++last_id_),
+                                 .registry = kSharedNames,
+                                 .key = LockOf(load_.rival),
+                                 .deadline = raft::Time::Never(),
+                                 .lock = true,
+                                 .waits = true});
+    RequestResults& results = results_[kContests];
+    results.all.push_back({now, now, queued_.size() > kStandbysMax});
+    results.last_error = "a wait for a lock whose holder hangs";
+  }
+
   void Send(size_t kind, raft::Time deadline) {
+    if (kind == kContests && load_.queues) {
+      return QueueJob();
+    }
     const uint64_t id = ++last_id_;
     const uint64_t number = ++sent_[kind];
     const Instant now = context_->scheduler->now();
@@ -263,10 +286,11 @@ class SteadyUser : public Neighbor {
 
   SteadyLoad load_;
   bool serves_ = false;
-  std::array<RequestResults, kContests> results_;
+  std::array<RequestResults, kKinds> results_;
   std::array<raft::Time, kKinds> due_ = {};
   std::array<uint64_t, kKinds> sent_ = {};
   std::map<uint64_t, Open> open_;  // by ID
+  std::vector<registry::HeldId> queued_;
   uint64_t last_id_ = 0;
   uint64_t lock_ = 0;  // the ID of its own lock; 0 if it has been lost
   raft::Time lock_due_;

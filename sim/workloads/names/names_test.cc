@@ -321,17 +321,17 @@ TEST(NameWorldTest, AGreedyProgramHurtsOnlyItself) {
 
 TEST(NameWorldTest, TopWarnsOfEachIncidentAndOfNothingElse) {
   Sums sums;
-  for (const uint64_t seed : {1, 2, 7, 9, 10, 13, 16, 26}) {
+  for (const uint64_t seed : {1, 2, 7, 9, 10, 13, 16, 19, 26}) {
     RunWell(DrawWorld("incidents", {.seed = seed}), &sums);
   }
-  EXPECT_EQ(sums["failures_judged"], 7U);
+  EXPECT_EQ(sums["failures_judged"], 8U);
   EXPECT_GE(sums["failures_shown_only_by_symptoms"], 4U);
   EXPECT_GE(sums["ends_judged_busy"], 4U);
   EXPECT_GE(sums["ends_judged_idle"], 1U);
   EXPECT_EQ(sums["health_judged"], 1U);
   for (const std::string cause :
        {"throws_percent", "hosts_down", "kills_hosts", "revoked", "removed",
-        "message_bytes", "faults"}) {
+        "message_bytes", "hung_job", "faults"}) {
     EXPECT_GT(sums["failures_judged_" + cause], 0U) << cause;
   }
 }
