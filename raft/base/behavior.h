@@ -150,6 +150,9 @@ class Behavior {
   bool counts_only_clients() const { return release_ >= Release::k1_8; }
   // An explanation names the other type at which a type's messages wait.
   bool names_backlogs() const { return release_ >= Release::k1_8; }
+  // A node does not dial an absent incarnation at the address of a peer that
+  // has connected to this node, even if its own dial to that peer is not ready.
+  bool trusts_accepted_peers() const { return release_ >= Release::k1_8; }
 
  private:
   Release release_ = kCurrentRelease;

@@ -166,8 +166,14 @@ bool ReplicaConnections::HasOtherOwner(const Peer& peer) const {
                           peer.guest && !other.guest &&
                           other.node.slot == peer.node.slot &&
                           other.node.incarnation > peer.node.incarnation;
-    return (other.ready || succeeds) && other.address == peer.address &&
-           other.spoke_at > peer.spoke_at &&
+    // Over a long distance, a dial in flight displaces the connection that has
+    // just become ready, and the next round would do the same. Once dials fail
+    // to reach the other peer, it may be dead or elsewhere.
+    const bool connected = options_->behavior.trusts_accepted_peers() &&
+                           other.accepted != ConnectionId() &&
+                           other.failures <= other.short_lives + 1;
+    return (other.ready || succeeds || connected) &&
+           other.address == peer.address && other.spoke_at > peer.spoke_at &&
            (!leads || replica_->now() - other.spoke_at < PeerPatience());
   });
 }
