@@ -60,14 +60,17 @@ void ServiceWatch::Poll(const FaultInjector& faults,
     healthy &= cluster.up(node) || !cluster.IsMember(node);
     changes += cluster.boots(node);
   }
-  // Nothing is demanded until the first commit. A disk that is lost earlier can
-  // stall the cluster (registry/enrollment/README.md).
+  // Nothing is demanded until the first election.
   const std::optional<uint32_t> leader = cluster.leader();
-  const bool has_committed = checker.state().applied() != raft::Index();
-  if (!std::exchange(has_formed_, has_formed_ || has_committed)) {
+  if (!std::exchange(has_formed_, has_formed_ || leader.has_value())) {
     changes_ = changes;
     return;
   }
+  // A disk that is lost before the first commit can stall the cluster
+  // (registry/enrollment/README.md).
+  const RejoinEffects& disks = cluster.rejoin_effects();
+  healthy &= disks.disk_wiped + disks.blank_image_restored == 0 ||
+             checker.state().applied() != raft::Index();
   if (std::exchange(changes_, changes) != changes || !healthy) {
     calm.Disturb();
   }
