@@ -61,10 +61,25 @@ bool CallService::StaysOnOldHost(const Call& call) const {
          });
 }
 
+// The slack allows for one move. If the actor moves on during the call, as for
+// its messages after a move for a method, the call needs that slack again.
+bool CallService::ExpiredInSecondMove(const Call& call) const {
+  if (!call.method.has_value()) {
+    return false;
+  }
+  const auto [first, second] = hosts_->MovedAt(call.registry, call.key);
+  return second > call.began && call.began - first < calm_->slack_us() &&
+         call.timeout_us < calm_->least_timeout_us() + calm_->slack_us() &&
+         calm_->now() - call.began >= call.timeout_us * 9 / 10;
+}
+
 bool CallService::HasFailed(const Call& call,
                             const registry::MessageDone& done) const {
   // An HTTP client may repeat a call after it has let its session expire.
   if (call.relayed && done.text.starts_with(registry::kCallerSessionEnded)) {
+    return false;
+  }
+  if (ExpiredInSecondMove(call)) {
     return false;
   }
   switch (done.error) {

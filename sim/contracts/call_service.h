@@ -52,6 +52,7 @@ class CallService {
   };
 
   bool StaysOnOldHost(const Call& call) const;
+  bool ExpiredInSecondMove(const Call& call) const;
   bool HasFailed(const Call& call, const registry::MessageDone& done) const;
   bool IsJudged(const Call& call) const;
   // Returns a host that could serve the call, or nullptr.

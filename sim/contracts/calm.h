@@ -64,6 +64,7 @@ class Calm {
   }
   // A call with a shorter timeout may fail.
   int64_t least_timeout_us() const { return kSecond / 2 + options_.slack_us; }
+  int64_t slack_us() const { return options_.slack_us; }
   int64_t longest_wait_us() const { return kSecond + options_.slack_us; }
   int64_t distance_us() const { return options_.distance_us; }
   Instant now() const { return scheduler_->now(); }

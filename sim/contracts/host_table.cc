@@ -55,9 +55,7 @@ bool HostTable::OnStep(Process process, const registry::ActorsOptions& options,
       }
     } else if (const auto* stop = std::get_if<registry::RunStop>(&effect);
                stop != nullptr && hosts_.contains({process, stop->host})) {
-      std::erase_if(
-          hosts_.at({process, stop->host}).last_resorts,
-          [stop](const auto& one) { return one.second == stop->activation; });
+      OnStop(&hosts_.at({process, stop->host}), *stop);
     } else if (const auto* changed =
                    std::get_if<registry::ActorHostChanged>(&effect)) {
       Host& host = hosts_.at({process, changed->host});
@@ -89,6 +87,17 @@ void HostTable::OnHandlersSeen(Host* host, const registry::HandlersSeen& seen,
     if (batch != host->batches.end()) {
       batch->second.running_us = (now - handler.since).value();
     }
+  }
+}
+
+void HostTable::OnStop(Host* host, const registry::RunStop& stop) {
+  std::erase_if(host->last_resorts, [&stop](const auto& one) {
+    return one.second == stop.activation;
+  });
+  if (stop.reason == registry::ActorStopReason::kRebalance ||
+      stop.reason == registry::ActorStopReason::kShutdown) {
+    auto& at = types_[host->settings.type].actors[stop.key].moved_at;
+    at = {at.second, calm_->now()};
   }
 }
 

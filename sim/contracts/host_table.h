@@ -69,6 +69,12 @@ class HostTable {
     const Actor* const actor = Find(type, key);
     return actor == nullptr ? Instant() : actor->threw_at;
   }
+  // The last two times at which a host gave the actor up, the earlier first.
+  std::pair<Instant, Instant> MovedAt(const std::string& type,
+                                      const std::string& key) const {
+    const Actor* const actor = Find(type, key);
+    return actor == nullptr ? std::pair<Instant, Instant>() : actor->moved_at;
+  }
 
  private:
   struct Actor {
@@ -76,6 +82,7 @@ class HostTable {
     Instant busy_at;
     Instant broken_at;
     Instant threw_at;
+    std::pair<Instant, Instant> moved_at;
     std::map<std::string, int64_t> run_us;  // by method
   };
   struct Type {
@@ -86,6 +93,7 @@ class HostTable {
   void EndLastResort(const std::string& type, const std::string& key);
   void OnHandlersSeen(Host* host, const registry::HandlersSeen& seen,
                       raft::Time now);
+  void OnStop(Host* host, const registry::RunStop& stop);
   void OnBatchRun(Host* host, const registry::BatchRun& run);
   const Actor* Find(const std::string& type, const std::string& key) const;
 
