@@ -68,9 +68,11 @@ bool CallService::ExpiredInSecondMove(const Call& call) const {
     return false;
   }
   const auto [first, second] = hosts_->MovedAt(call.registry, call.key);
-  return second > call.began && call.began - first < calm_->slack_us() &&
+  // The caller's clock may be 5% fast.
+  return first != Instant() && second > call.began &&
+         call.began - first < calm_->slack_us() &&
          call.timeout_us < calm_->least_timeout_us() + calm_->slack_us() &&
-         calm_->now() - call.began >= call.timeout_us * 9 / 10;
+         calm_->now() - call.began >= call.timeout_us * 95 / 100;
 }
 
 bool CallService::HasFailed(const Call& call,
@@ -79,12 +81,9 @@ bool CallService::HasFailed(const Call& call,
   if (call.relayed && done.text.starts_with(registry::kCallerSessionEnded)) {
     return false;
   }
-  if (ExpiredInSecondMove(call)) {
-    return false;
-  }
   switch (done.error) {
     case registry::Error::kUnavailable:
-      return true;
+      return !ExpiredInSecondMove(call);
     case registry::Error::kNotFound:
       return call.method.has_value();
     case registry::Error::kOutcomeUnknown:
@@ -96,7 +95,8 @@ bool CallService::HasFailed(const Call& call,
       // Its handler may still run, and a volatile actor keeps the changes of a
       // handler that throws.
       return hosts_->BusyAt(call.registry, call.key) < calm_->now() &&
-             hosts_->ThrewAt(call.registry, call.key) < call.began;
+             hosts_->ThrewAt(call.registry, call.key) < call.began &&
+             !ExpiredInSecondMove(call);
     case registry::Error::kInvalid:
       // Only a durable actor moves to a host that has the method.
       return done.text.starts_with(registry::kNoSuchMethod) &&

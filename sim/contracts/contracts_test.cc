@@ -17,6 +17,9 @@ using registry::Error;
 
 class ContractsTest : public testing::Test {
  protected:
+  explicit ContractsTest(const Calm::Options& options = {})
+      : calm_(&scheduler_, options) {}
+
   void Advance(int64_t us) {
     scheduler_.After(us, {SimEvent::Kind::kPhase});
     scheduler_.Pop();
@@ -27,7 +30,7 @@ class ContractsTest : public testing::Test {
 
   Scheduler scheduler_;
   Violations violations_;
-  Calm calm_{&scheduler_, {}};
+  Calm calm_;
 };
 
 class ClientContractTest : public ContractsTest {
@@ -141,7 +144,8 @@ class CallServiceTest : public ContractsTest {
   static constexpr Process kCaller = 5;
   static constexpr registry::ActorHostId kHost{1};
 
-  CallServiceTest() {
+  explicit CallServiceTest(const Calm::Options& options = {})
+      : ContractsTest(options) {
     calm_.Begin();
     HostStep(registry::HostActors{.host = kHost, .type = "t", .methods = {"m"}},
              {registry::ActorHostChanged{
@@ -194,6 +198,44 @@ TEST_F(CallServiceTest, ACallDoesNotWaitBesideAnIdleHost) {
   Advance(1);
   calls_.Examine();
   EXPECT_EQ(Violated(), "calls_do_not_wait");
+}
+
+class DistantCallTest : public CallServiceTest {
+ protected:
+  DistantCallTest() : CallServiceTest({.slack_us = 2 * kSecond}) {}
+
+  // The call's timeout is 4 s.
+  std::string Outcome(int moves, int seconds, Error error) {
+    Call("m");
+    for (int i = 0; i < seconds; ++i) {
+      Advance(kSecond);
+      if (i < moves) {
+        HostStep(raft::Tick{},
+                 {registry::RunStop{
+                     .host = kHost,
+                     .key = "k",
+                     .reason = registry::ActorStopReason::kRebalance}});
+      }
+    }
+    calls_.OnDone(kCaller, {.error = error});
+    return Violated();
+  }
+};
+
+TEST_F(DistantCallTest, TwoMovesExcuseATimeout) {
+  EXPECT_EQ(Outcome(2, 4, Error::kUnavailable), "");
+}
+
+TEST_F(DistantCallTest, OneMoveDoesNot) {
+  EXPECT_EQ(Outcome(1, 4, Error::kUnavailable), "untouched_calls_succeed");
+}
+
+TEST_F(DistantCallTest, TwoMovesExcuseNoEarlyFailure) {
+  EXPECT_EQ(Outcome(2, 3, Error::kUnavailable), "untouched_calls_succeed");
+}
+
+TEST_F(DistantCallTest, TwoMovesExcuseNoOtherError) {
+  EXPECT_EQ(Outcome(2, 4, Error::kNotFound), "untouched_calls_succeed");
 }
 
 TEST(OwnStreamsTest, EachEndReceivesWhatTheOtherHasSent) {
