@@ -82,12 +82,13 @@ void ClientContract::OnStart(const registry::Client& client,
             .deadline = start.deadline.value_or(raft::Time::Never()),
             .session = start.session};
   if (calm_->begun() && (operation != nullptr || read != nullptr)) {
-    raft::Duration timeout = client.options().deadline;
-    if (start.deadline.has_value()) {
-      const registry::ReadRequest request{read ? *read
-                                               : registry::ReadOperation()};
-      timeout = *start.deadline - (now_ + client.PatienceOf(&request));
-    }
+    const registry::ReadRequest request{read ? *read
+                                             : registry::ReadOperation()};
+    const raft::Duration wait = client.PatienceOf(&request);
+    const raft::Duration timeout = start.deadline.has_value()
+                                       ? *start.deadline - (now_ + wait)
+                                       : client.options().deadline;
+    call.waits = wait > raft::Duration(0);
     call.must_succeed = timeout.value() >= calm_->least_timeout_us();
   }
   if (operation != nullptr) {
@@ -155,6 +156,10 @@ void ClientContract::OnResponse(const registry::ClientResponse& response) {
   if (NamesLimit(response.body)) {
     calm_->Disturb();
   }
+  const auto* failure = std::get_if<registry::Failure>(&response.body);
+  if (failure != nullptr && failure->detail == registry::kOverloaded) {
+    overloaded_at_ = calm_->now();
+  }
   const Error error = registry::ErrorOf(response.body);
   if (const auto attempt = attempts_.extract(response.id)) {
     const auto call = calls_.find(attempt.mapped());
@@ -203,7 +208,9 @@ void ClientContract::OnDone(const registry::CallDone& done, bool canceled) {
   if (unsupported) {
     calm_->Disturb();
   }
-  if (!call.must_succeed || canceled ||
+  // A client leaves an overloaded node, and its long polls then start over.
+  const bool restarted = call.waits && overloaded_at_ > call.began;
+  if (!call.must_succeed || canceled || restarted ||
       !calm_->Covers(call.began, Calm::kClientsSettleUs)) {
     return;
   }

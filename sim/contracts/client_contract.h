@@ -40,6 +40,7 @@ class ClientContract : public registry::ClientWitness {
     Instant began;
     raft::Time deadline;
     bool must_succeed = false;  // unless a fault touches it
+    bool waits = false;         // for a change, or for due messages
     uint32_t session = 0;
     std::optional<registry::Operation> operation = {};
     std::optional<CommandName> sent_as = {};
@@ -65,6 +66,7 @@ class ClientContract : public registry::ClientWitness {
   Violations* const violations_;
   raft::Time now_;
   bool met_old_release_ = false;
+  Instant overloaded_at_;  // when a node last refused a request for its load
   std::set<raft::FoundingId> foundings_;  // that nodes have stated
   std::map<registry::CallId, Call> calls_;
   std::set<std::pair<raft::Time, registry::CallId>> deadlines_;

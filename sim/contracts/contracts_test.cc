@@ -139,6 +139,27 @@ TEST_F(ClientContractTest, AFaultExcusesCallsOnlyForAWhile) {
   EXPECT_EQ(Violated(), "untouched_requests_succeed");
 }
 
+TEST_F(ClientContractTest, AnOverloadedNodeExcusesOnlyALongPoll) {
+  calm_.Begin();
+  const auto refuse_and_fail = [this] {
+    Advance(1);
+    Step(registry::ResponseReceived{
+        {},
+        {9, registry::Failure{Error::kUnavailable,
+                              std::string(registry::kOverloaded)}}});
+    FailCall();
+  };
+  Step(registry::StartCall{
+      CallId(1),
+      registry::ReadOperation(registry::Changes{.wait = raft::Millis(5'000)}),
+      Time(8 * kSecond)});
+  refuse_and_fail();
+  EXPECT_EQ(Violated(), "");
+  StartRead(kSecond);
+  refuse_and_fail();
+  EXPECT_EQ(Violated(), "untouched_requests_succeed");
+}
+
 class CallServiceTest : public ContractsTest {
  protected:
   static constexpr Process kCaller = 5;
@@ -208,6 +229,7 @@ class DistantCallTest : public CallServiceTest {
   std::string Outcome(int moves, int seconds, Error error) {
     Call("m");
     for (int i = 0; i < seconds; ++i) {
+      RunHandler(raft::Millis(1));
       Advance(kSecond);
       if (i < moves) {
         HostStep(raft::Tick{},
