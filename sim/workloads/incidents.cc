@@ -326,7 +326,9 @@ class IncidentsWorkload : public ProgramWorkload {
     }
     rules_.NoteNodes(any_runs, now());
     if (asked_.has_value()) {
-      if (std::ranges::any_of(surveyors_, &Surveyor::waits)) return;
+      if (std::ranges::any_of(surveyors_, &Surveyor::waits)) {
+        return RefreshLeader();
+      }
       std::vector<registry::MemberReport> reports;
       reports.reserve(surveyors_.size());
       for (const Surveyor* one : surveyors_) reports.push_back(one->report());
@@ -338,12 +340,26 @@ class IncidentsWorkload : public ProgramWorkload {
     next_survey_ = now() + draws_.Between(kSecond / 2, kSecond * 3 / 2) *
                                (is_over_ ? 3 : 1);
     asked_ = now();
+    has_refreshed_ = false;
     for (Surveyor* one : surveyors_) one->Ask();
     const int64_t lag_us =
         DiagnosisRules::kLookAheadUs + kMillisecond * spec_.Get("timeout_ms");
     while (!unjudged_.empty() && unjudged_.front().ended + lag_us < now()) {
       rules_.Judge(unjudged_.front());
       unjudged_.pop_front();
+    }
+  }
+
+  // `top` asks the leader to relay the status of a silent member, and gets the
+  // leader's own status again if the leader has lost that member.
+  void RefreshLeader() {
+    if (now() - *asked_ < kSecond / 2 || std::exchange(has_refreshed_, true)) {
+      return;
+    }
+    for (Surveyor* one : surveyors_) {
+      if (one->has_found_leader()) {
+        one->Refresh();
+      }
     }
   }
 
@@ -432,6 +448,7 @@ class IncidentsWorkload : public ProgramWorkload {
   Instant next_strike_;
   Instant next_survey_;
   std::optional<Instant> asked_;  // the beginning of the open survey
+  bool has_refreshed_ = false;    // in that survey
   std::deque<TopSurvey> unjudged_;
 };
 

@@ -24,6 +24,11 @@ class Surveyor : public SimulatedClient {
         report_{.member = MemberAt(node)} {}
 
   void Ask() {
+    report_.status.reset();
+    Refresh();
+  }
+  // Keeps the previous status unless the node responds.
+  void Refresh() {
     registry::ClientOptions options;
     options.endpoints = {report_.member.client_address};
     options.open_session = false;
@@ -41,12 +46,14 @@ class Surveyor : public SimulatedClient {
               registry::ErrorOf(result) == registry::Error::kPermissionDenied;
           waits_ = false;
         });
-    report_.status.reset();
     waits_ = true;
     self_->Call(registry::CallId(1), registry::StatusRequest{.top = true});
     self_.Wake();
   }
   bool waits() const { return waits_; }
+  bool has_found_leader() const {
+    return report_.status && report_.status->role == raft::Role::kLeader;
+  }
   const registry::MemberReport& report() const { return report_; }
 
   void Start() override { self_.Boot(); }
