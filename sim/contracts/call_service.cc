@@ -64,7 +64,7 @@ bool CallService::StaysOnOldHost(const Call& call) const {
 // The slack allows for one move. If the actor moves on during the call, as for
 // its messages after a move for a method, the call needs that slack again.
 bool CallService::ExpiredInSecondMove(const Call& call) const {
-  if (!call.method.has_value()) {
+  if (!call.method.has_value() || calm_->distance_us() == 0) {
     return false;
   }
   const auto [first, second] = hosts_->MovedAt(call.registry, call.key);

@@ -88,7 +88,8 @@ void ClientContract::OnStart(const registry::Client& client,
     const raft::Duration timeout = start.deadline.has_value()
                                        ? *start.deadline - (now_ + wait)
                                        : client.options().deadline;
-    call.waits = wait > raft::Duration(0);
+    call.waits = wait > raft::Duration(0) &&
+                 !std::holds_alternative<registry::Backup>(request.operation);
     call.must_succeed = timeout.value() >= calm_->least_timeout_us();
   }
   if (operation != nullptr) {
@@ -209,7 +210,8 @@ void ClientContract::OnDone(const registry::CallDone& done, bool canceled) {
     calm_->Disturb();
   }
   // A client leaves an overloaded node, and its long polls then start over.
-  const bool restarted = call.waits && overloaded_at_ > call.began;
+  const bool restarted =
+      call.waits && overloaded_at_ > call.began && now_ >= call.deadline;
   if (!call.must_succeed || canceled || restarted ||
       !calm_->Covers(call.began, Calm::kClientsSettleUs)) {
     return;

@@ -139,25 +139,22 @@ TEST_F(ClientContractTest, AFaultExcusesCallsOnlyForAWhile) {
   EXPECT_EQ(Violated(), "untouched_requests_succeed");
 }
 
-TEST_F(ClientContractTest, AnOverloadedNodeExcusesOnlyALongPoll) {
+TEST_F(ClientContractTest, AnOverloadedNodeExcusesOnlyALongPollsExpiry) {
   calm_.Begin();
-  const auto refuse_and_fail = [this] {
+  const auto poll = [this](Time deadline, Time failure) {
+    const registry::Changes changes{.wait = raft::Millis(5'000)};
+    Step(registry::StartCall{CallId(1), registry::ReadOperation(changes),
+                             deadline});
     Advance(1);
-    Step(registry::ResponseReceived{
-        {},
-        {9, registry::Failure{Error::kUnavailable,
-                              std::string(registry::kOverloaded)}}});
-    FailCall();
+    const registry::Failure refusal{Error::kUnavailable,
+                                    std::string(registry::kOverloaded)};
+    Step(registry::ResponseReceived{{}, {9, refusal}});
+    Step(raft::Tick{failure}, {registry::CallDone{CallId(1), refusal}});
+    return Violated();
   };
-  Step(registry::StartCall{
-      CallId(1),
-      registry::ReadOperation(registry::Changes{.wait = raft::Millis(5'000)}),
-      Time(8 * kSecond)});
-  refuse_and_fail();
-  EXPECT_EQ(Violated(), "");
-  StartRead(kSecond);
-  refuse_and_fail();
-  EXPECT_EQ(Violated(), "untouched_requests_succeed");
+  EXPECT_EQ(poll(Time(8 * kSecond), Time(8 * kSecond)), "");
+  EXPECT_EQ(poll(Time(16 * kSecond), Time(15 * kSecond)),
+            "untouched_requests_succeed");
 }
 
 class CallServiceTest : public ContractsTest {
@@ -223,7 +220,9 @@ TEST_F(CallServiceTest, ACallDoesNotWaitBesideAnIdleHost) {
 
 class DistantCallTest : public CallServiceTest {
  protected:
-  DistantCallTest() : CallServiceTest({.slack_us = 2 * kSecond}) {}
+  DistantCallTest()
+      : CallServiceTest(
+            {.slack_us = 2 * kSecond, .distance_us = kSecond / 10}) {}
 
   // The call's timeout is 4 s.
   std::string Outcome(int moves, int seconds, Error error) {
