@@ -123,10 +123,6 @@ void UpkeepMeter::OnTurnEnd(const raft::Raft& raft, raft::Time now) {
   if (raft.leader().valid()) led_at_ = now;
   if (now < next_sample_) return;
   next_sample_ = now + kAbsenceSampleInterval;
-  NoteMissing(raft, now);
-}
-
-void UpkeepMeter::NoteMissing(const raft::Raft& raft, raft::Time now) {
   std::erase_if(missing_, [now](const auto& entry) {
     return now - entry.second.confirmed > kAbsenceMemory;
   });

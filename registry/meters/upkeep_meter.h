@@ -23,8 +23,6 @@ class UpkeepMeter {
     raft::Time confirmed;
   };
 
-  void NoteMissing(const raft::Raft& raft, raft::Time now);
-
   raft::Time led_at_;  // when this node last knew a leader
   raft::Time next_sample_;
   // Followers keep this too, so that a member that has long been down does not

@@ -21,6 +21,13 @@ struct MemberReport {
   RelayOutcome relay = RelayOutcome::kNone;
   // The viewer's TLS handshake failed, because the member's chain has expired.
   bool certificate_expired = false;
+
+  // A peer may have stopped just after the member's first response.
+  void UpdateCounters(const StatusReply& newer) {
+    if (status && status->term == newer.term && status->role == newer.role) {
+      status->counters = newer.counters;
+    }
+  }
 };
 
 }  // namespace raregistry::registry

@@ -91,6 +91,19 @@ TEST_F(NodeChecksTest, ALeaderOfRelease16AllowsForARestartToo) {
   Expect("unreachable: n3 does not respond at somewhere:1.");
 }
 
+TEST_F(NodeChecksTest, AMemberStopsJustAfterTheLeadersResponse) {
+  members[2].status.reset();
+  StatusReply newer = StatusOf(0);
+  AddCounter(&StatusOf(0), counters::kPeerReached, 1, "n3");
+  AddCounter(&newer, counters::kPeerReached, 0, "n3");
+  StatusReply restarted = newer;
+  restarted.role = raft::Role::kCandidate;
+  members[0].UpdateCounters(restarted);
+  Expect("unreachable: n3 does not respond at somewhere:1.");
+  members[0].UpdateCounters(newer);
+  Expect("");
+}
+
 TEST_F(NodeChecksTest, ATransferIsOnlyANotice) {
   StatusOf(1).term = raft::Term(2);
   StatusOf(0).leader = StatusOf(1).leader = StatusOf(2).leader = raft::kNobody;

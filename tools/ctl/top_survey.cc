@@ -195,8 +195,7 @@ class TopSurvey::Round {
       return Keep(*status, registry::RelayOutcome::kRelayed);
     }
     report.relay = registry::RelayOutcome::kDeclined;
-    // The relay's first status may be from just before that member's restart.
-    reports_[status->node].status = *status;
+    reports_[status->node].UpdateCounters(*status);
   }
 
   // A status counts for the node that it names, whoever was asked.

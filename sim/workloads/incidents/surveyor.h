@@ -27,7 +27,7 @@ class Surveyor : public SimulatedClient {
     report_.status.reset();
     Refresh();
   }
-  // Keeps the previous status unless the node responds.
+  // A second response only updates the counters.
   void Refresh() {
     registry::ClientOptions options;
     options.endpoints = {report_.member.client_address};
@@ -41,9 +41,13 @@ class Surveyor : public SimulatedClient {
     self_->SetCompletion(
         [this](registry::CallId /*call*/, const registry::CallResult& result) {
           const auto* status = std::get_if<registry::StatusReply>(&result);
-          if (status != nullptr) report_.status = *status;
-          report_.denied =
-              registry::ErrorOf(result) == registry::Error::kPermissionDenied;
+          if (!report_.status.has_value()) {
+            report_.denied =
+                registry::ErrorOf(result) == registry::Error::kPermissionDenied;
+            if (status != nullptr) report_.status = *status;
+          } else if (status != nullptr) {
+            report_.UpdateCounters(*status);
+          }
           waits_ = false;
         });
     waits_ = true;
