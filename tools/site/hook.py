@@ -138,6 +138,13 @@ def on_page_content(html: str, page: Any, config: Any, files: Any) -> str:
     return html
 
 
+def on_post_page(html: str, page: Any, config: Any) -> str:
+    """Drops punctuation from queries, because the search reads - and : as operators."""
+    words = r'(query.match(/\w+/g) || []).map(word => word + "*").join(" ")'
+    script = f"<script>var __search = {{transform: query => {words}}}</script>"
+    return html.replace("</head>", script + "</head>", 1)
+
+
 def on_post_build(config: Any) -> None:
     """Limits the search to the manual, so that source files do not crowd it out."""
     path = Path(config.site_dir, "search/search_index.json")

@@ -4,6 +4,7 @@ docs_dir: ../../docs
 use_directory_urls: false # A browser does not open index.html for a file:// directory.
 hooks: [hook.py]
 theme: {name: material, font: false} # The theme's fonts are remote.
+plugins: [search: {separator: '[\s\-.:,;=()\[\]{}<>/"&?]+'}] # Finds names in code too.
 extra_css: [tools/site/site.css]
 nav:
   - Home: README.md

@@ -69,7 +69,8 @@ struct Method {
   std::string_view name;  // 1 to 64 bytes
 };
 
-// The views are valid until the handler or hook returns.
+// Tells a handler or hook which actor it runs for. The views are valid until
+// the handler or hook returns.
 struct ActorContext {
   std::string_view key = {};
   // Fencing token of this activation; later activations have higher ones.
@@ -273,6 +274,7 @@ using DurableActor = ActorType<State, true>;
 template <typename State>
 using VolatileActor = ActorType<State, false>;
 
+// The settings of an ActorHost.
 struct HostOptions {
   // An actor without calls for this long is deactivated.
   std::chrono::milliseconds idle = std::chrono::minutes(5);

@@ -78,9 +78,9 @@
 #include <variant>
 #include <vector>
 
+namespace raregistry {
 // The version in the namespace increases with every change of the binary
 // layout, so that old and new object files cannot be linked together.
-namespace raregistry {
 inline namespace v1 {
 
 // These types are defined inside the library.
@@ -422,13 +422,13 @@ class DuplicateRegistry {
   Held Start(std::string_view key, AnyServer server) const;
   // Like Start, but returns immediately, and keeps trying through outages.
   Held Standby(std::string_view key, AnyServer server) const;
-  // CallAll calls all servers under this key concurrently, so a server that
-  // does not respond delays no other server. It returns one Answer for each
-  // server, whose `reply` is what UniqueRegistry::Call would return.
+  // One server's response to CallAll.
   struct Answer {
     Registration holder;
-    Result<std::string> reply;
+    Result<std::string> reply;  // what UniqueRegistry::Call would return
   };
+  // Calls all servers under this key concurrently, so a server that does not
+  // respond delays no other server. It returns one Answer for each server.
   Result<std::vector<Answer>> CallAll(std::string_view key,
                                       std::string_view message,
                                       Timeout timeout = {}) const;
@@ -445,6 +445,7 @@ class DuplicateRegistry {
   std::shared_ptr<internal::Registry> registry_;
 };
 
+// The settings of a Client.
 struct Options {
   // The client addresses of one or more nodes, as in "a:7201,b:7201". If empty,
   // the client uses the first of these that is available: RAREGISTRY_ENDPOINTS,

@@ -68,6 +68,8 @@ struct MemberOptions {
   std::function<void(LogLevel, std::string_view)> log = {};
 };
 
+// Runs a node of the cluster inside this program.
+//
 // Declare StopSignals first, then the Member, then the Client. If neither
 // Options::endpoints nor RAREGISTRY_ENDPOINTS is set, a new Client uses the
 // endpoints() of the newest existing Member. In a forked child, the Member has

@@ -95,6 +95,7 @@ enum class Code {
   kWaiting,
 };
 
+// Says whether an operation has failed, and why.
 struct Error {
   Code code = Code::kOk;
   // A message for people, which gives the name, what happened, and the holder.

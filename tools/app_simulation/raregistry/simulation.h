@@ -89,7 +89,8 @@ class Program {
   size_t index_;
 };
 
-// Any simulated thread may call these functions.
+// The simulated cluster and its programs. Any simulated thread may call these
+// functions.
 class World {
  public:
   // Runs `main` as a new program. Programs with the same `machine` share an
