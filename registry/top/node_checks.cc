@@ -60,6 +60,10 @@ bool HasJustStarted(const NodeView& node) {
   return uptime > 0 && uptime < kRestartMicros;
 }
 
+bool IsYoung(const NodeView& node) {
+  return HasJustStarted(node) && node.report.uptime_micros() < kElectionMicros;
+}
+
 class NodeChecks {
  public:
   NodeChecks(const ClusterView& view, Findings* found)
@@ -126,11 +130,7 @@ class NodeChecks {
 
   // A majority that keeps dying leaves no witness of its earlier restarts.
   void CheckYoungMajority() {
-    const auto is_young = [](const NodeView& node) {
-      return HasJustStarted(node) &&
-             node.report.uptime_micros() < kElectionMicros;
-    };
-    if (view_.nodes.size() > 1 && HoldsForAMajority(is_young) &&
+    if (view_.nodes.size() > 1 && HoldsForAMajority(IsYoung) &&
         std::ranges::any_of(view_.nodes, [](const NodeView& node) {
           return HasJustStarted(node) && node.report.elections_size() > 0;
         })) {
@@ -141,10 +141,10 @@ class NodeChecks {
   }
 
   // Whether the leader has lost contact with the member so recently that the
-  // member may only be restarting.
+  // member may only be restarting. A majority that keeps dying cannot tell.
   bool MayBeRestarting(const NodeView& node) const {
     if (view_.leading == nullptr || !view_.leading->has_report ||
-        !HoldsForAMajority(HasResponded)) {
+        !HoldsForAMajority(HasResponded) || HoldsForAMajority(IsYoung)) {
       return false;
     }
     const top::NodeReport& report = view_.leading->report;
