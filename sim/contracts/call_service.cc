@@ -49,16 +49,22 @@ bool CallService::IsJudged(const Call& call) const {
   return !call.excused && calm_->Covers(call.began, Calm::kProgramsSettleUs);
 }
 
-// An actor that all hosts have refused does not move again at once. The caller
-// may not have known of a host that had only just started.
+// The other programs do not know of a host that has only just started. An actor
+// that all known hosts have refused does not move again at once.
 bool CallService::StaysOnOldHost(const Call& call) const {
-  const Instant refused_at = hosts_->RefusedAt(call.key);
-  return refused_at != Instant() && call.method.has_value() &&
-         call.began - refused_at < registry::kFirstRequestWait.value() &&
-         std::ranges::none_of(hosts_->hosts(), [&](const auto& one) {
-           return one.second.Serves(call.registry, *call.method) &&
-                  refused_at - one.second.changed_at > kSecond / 10;
-         });
+  if (!call.method.has_value()) {
+    return false;
+  }
+  Instant chosen_at = hosts_->RefusedAt(call.key);
+  if (chosen_at == Instant() ||
+      call.began - chosen_at >= registry::kFirstRequestWait.value()) {
+    chosen_at = call.began;
+  }
+  return std::ranges::none_of(hosts_->hosts(), [&](const auto& one) {
+    return one.second.Serves(call.registry, *call.method) &&
+           chosen_at - one.second.changed_at >
+               kSecond / 10 + calm_->distance_us();
+  });
 }
 
 // The slack allows for one move. If the actor moves on during the call, as for

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "gtest/gtest.h"
+#include "registry/actors/batch_execution.h"
 #include "registry/wire/command_codec.h"
 #include "sim/contracts/call_service.h"
 #include "sim/contracts/client_contract.h"
@@ -216,6 +217,21 @@ TEST_F(CallServiceTest, ACallDoesNotWaitBesideAnIdleHost) {
   Advance(1);
   calls_.Examine();
   EXPECT_EQ(Violated(), "calls_do_not_wait");
+}
+
+TEST_F(CallServiceTest, OnlyAHostThatHasJustStartedMayBeUnknown) {
+  HostStep(
+      registry::HostActors{
+          .host = kHost, .type = "t", .durable = true, .methods = {"m"}},
+      {registry::ActorHostChanged{kHost,
+                                  registry::ActorHostState::kAccepting}});
+  for (const char* violated : {"", "untouched_calls_succeed"}) {
+    Advance(kSecond / 10);
+    Call("m");
+    calls_.OnDone(kCaller, {.error = Error::kInvalid,
+                            .text = std::string(registry::kNoSuchMethod)});
+    EXPECT_EQ(Violated(), violated);
+  }
 }
 
 class DistantCallTest : public CallServiceTest {
