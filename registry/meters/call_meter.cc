@@ -168,6 +168,17 @@ void CallMeter::Sweep(raft::Time now) {
   }
 }
 
+bool CallMeter::HasFailingStreak(raft::Time now) const {
+  for (const Table* table : {&streaks_, &of_hosts_}) {
+    for (const auto& [registry, streaks] : *table) {
+      for (const auto& [name, streak] : streaks) {
+        if (streak.IsFailing(now)) return true;
+      }
+    }
+  }
+  return false;
+}
+
 top::FailingCalls CallMeter::Streak::Encode(raft::Time now) const {
   top::FailingCalls out;
   out.set_method(Ranking::Shortened(method));

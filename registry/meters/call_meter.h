@@ -46,7 +46,10 @@ class CallMeter {
     if (Needs(result.error)) Count(target, result, now);
   }
 
-  bool IsFailing(raft::Time now) const { return now < failing_until_; }
+  // Whether AddTo would find a target.
+  bool IsFailing(raft::Time now) const {
+    return now < failing_until_ && HasFailingStreak(now);
+  }
   // Appends the targets whose calls keep failing.
   void AddTo(raft::Time now, std::vector<top::FailingCalls>* out) const;
   // Keeps the `count` targets with the most failures per second.
@@ -98,11 +101,12 @@ class CallMeter {
   static Streak* Find(Table* table, std::string_view registry_name,
                       std::string_view name, bool may_begin, raft::Time now);
   void Sweep(raft::Time now);
+  bool HasFailingStreak(raft::Time now) const;
 
   Table streaks_;
   Table of_hosts_;
   raft::Time sweep_at_;
-  raft::Time failing_until_;
+  raft::Time failing_until_;  // at the latest
 };
 
 }  // namespace raregistry::registry

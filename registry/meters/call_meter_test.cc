@@ -103,6 +103,22 @@ TEST_F(CallMeterTest, CallsKeepFailingUntilTheyRecoverOrStop) {
   EXPECT_TRUE(Failing().empty());
 }
 
+// Otherwise an idle program would send an empty report every second.
+TEST_F(CallMeterTest, IsFailingOnlyWhileItHasATargetToReport) {
+  for (int good_calls = 0; good_calls < 700; good_calls += 10) {
+    meter = {};
+    Call(9, 100, kLate);
+    for (int i = 0; i < good_calls; ++i) {
+      Pass(10);
+      meter.Note(kPut, {}, now);
+    }
+    for (int second = 0; second < 13; ++second, Pass(1'000)) {
+      ASSERT_EQ(meter.IsFailing(now), !Failing().empty())
+          << good_calls << " good calls, then idle for " << second << " s";
+    }
+  }
+}
+
 TEST_F(CallMeterTest, ThreeTimeoutsOfASlowCallerSuffice) {
   for (const int pause : {5'000, 60'000}) {
     meter = {};

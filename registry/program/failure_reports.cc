@@ -39,8 +39,6 @@ std::string FailureReports::Take(Meters meters, const Client& client,
   if (meters.actors != nullptr) meters.actors->AddTo(now, &targets);
   CallMeter::KeepWorst(kReportedTargetsMax, &targets);
   sent_ = now;
-  // A meter notices a recovery only at its next call, so it may still claim
-  // failures that this report revokes.
   failing_ = !targets.empty() || !meters.own_servers->hung().empty();
   if (now - explained_at_ > kExplanationLifetime) explained_.clear();
 

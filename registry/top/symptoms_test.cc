@@ -194,14 +194,14 @@ TEST_F(SymptomsTest, DeniedLookupsDoNotHideALostName) {
   Start();
   App db = Open("db", 10'000);
   Do(&db, CreateRegistry{"services"});
-  Do(&db, ChangeAccount{"stranger", CreateAccount{{}, Secret('s')}});
+  Do(&db, ChangeAccount{"intruder", CreateAccount{{}, Secret('s')}});
   Do(&db, Register{"services", "db"});
   Crash(db);
   const App shop = Connect(world.Leader(), "shop");
-  const App stranger = Connect(world.Leader(), "stranger", 's');
+  const App intruder = Connect(world.Leader(), "intruder", 's');
   const auto flood = [&] {
     for (int i = 0; i < 30; ++i) {
-      Send(stranger, ReadRequest{Lookup{"services", "secret"}});
+      Send(intruder, ReadRequest{Lookup{"services", "secret"}});
     }
   };
   Repeat(2, flood);
