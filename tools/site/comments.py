@@ -28,5 +28,5 @@ def convert(match: re.Match[str]) -> str:
 
 header = Path(sys.argv[1]).read_text(encoding="utf-8")
 # Doxygen would list each class twice: with its inline namespace, and without it.
-header = re.sub(r"^(inline namespace v1 \{|\}  // namespace v1)$", "", header, flags=re.M)
+header = re.sub(r"(?m)^(inline namespace v1 \{|\}  // namespace v1)$", "", header)
 print(re.sub(r"(^(?: *//.*\n)+)|(?<=[;,{])  //.*\n", convert, header, flags=re.M))
