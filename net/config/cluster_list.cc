@@ -60,7 +60,7 @@ std::string_view HostProblem(std::string host) {
       host.starts_with('%') || host.starts_with('@')) {
     return "it contains a variable or placeholder that was not expanded";
   }
-  if (host.find(':') != std::string::npos) {
+  if (host.contains(':')) {
     return "it is not a valid IPv6 address";
   }
   if (!std::ranges::all_of(host, IsNameCharacter)) {

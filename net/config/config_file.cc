@@ -68,7 +68,7 @@ absl::StatusOr<std::string> ReadAll(const std::string& path) {
 absl::StatusOr<std::string_view> CheckText(std::string_view text) {
   if (text.starts_with("\xef\xbb\xbf")) text.remove_prefix(3);
   if (text.starts_with("\xff\xfe") || text.starts_with("\xfe\xff") ||
-      text.find('\0') != std::string_view::npos) {
+      text.contains('\0')) {
     return Wrong("is not UTF-8 text (it may be UTF-16); save it as UTF-8");
   }
   if (text.find_first_not_of(" \t\r\n") == std::string_view::npos) {
@@ -95,7 +95,7 @@ absl::StatusOr<std::string_view> WithoutQuotes(std::string_view text) {
   }
   for (size_t i = 0; i < text.size(); ++i) {
     if (text[i] != '#') continue;
-    if (i == 0 || kSpace.find(text[i - 1]) != std::string_view::npos) {
+    if (i == 0 || kSpace.contains(text[i - 1])) {
       return Trimmed(text.substr(0, i));
     }
   }
@@ -132,7 +132,7 @@ std::string HintFor(std::string_view word, const Flags& flags) {
 absl::Status NoKeyValue(std::string_view line, const Flags& flags) {
   const std::string word(Trimmed(line.substr(0, line.find_first_of(": \t"))));
   const std::vector<std::string> names = flags.Names();
-  if (std::ranges::find(names, word) == names.end()) {
+  if (!std::ranges::contains(names, word)) {
     return Wrong(
         absl::StrCat("expected `key = value`, or a comment that begins with #",
                      HintFor(word, flags)));
@@ -151,7 +151,7 @@ absl::Status ReadLine(std::string_view line, const Flags& flags,
   }
   const std::string key(Trimmed(line.substr(0, equals)));
   const std::vector<std::string> names = flags.Names();
-  if (std::ranges::find(names, key) == names.end()) {
+  if (!std::ranges::contains(names, key)) {
     return Wrong(
         absl::StrCat("unknown key \"", key, "\"", HintFor(key, flags)));
   }
@@ -173,7 +173,7 @@ absl::Status ReadLine(std::string_view line, const Flags& flags,
 std::string Written(std::string_view key, const std::string& value) {
   const absl::StatusOr<std::string_view> read = TakeValue(key, value);
   if (read.ok() && *read == value && Trimmed(value) == value) return value;
-  const char quote = value.find('"') == std::string::npos ? '"' : '\'';
+  const char quote = value.contains('"') ? '\'' : '"';
   return quote + value + quote;
 }
 

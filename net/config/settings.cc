@@ -36,8 +36,7 @@ absl::StatusOr<std::string> ParsePath(std::string_view path) {
   };
   std::error_code ignored;
   if (std::filesystem::exists(path, ignored)) return std::string(path);
-  if (path.starts_with('~') || path.starts_with('$') ||
-      path.find("${") != std::string_view::npos) {
+  if (path.starts_with('~') || path.starts_with('$') || path.contains("${")) {
     return wrong(
         "contains ~ or $, which are not expanded; write the full path");
   }

@@ -22,8 +22,7 @@ std::string ActorCauseText(const registry::MessageDone& done) {
                          ? done.text
                          : registry::PlainShortage(done.text);
   if (done.error != registry::Error::kInvalid &&
-      (text == registry::kProgramEnds ||
-       text.find("last seen: ") != std::string::npos)) {
+      (text == registry::kProgramEnds || text.contains("last seen: "))) {
     text = DisplayedDetail(text);
   }
   if (const auto refusal = registry::ParseRefusal(text);
@@ -209,7 +208,7 @@ Answer WhyNotHosted(const std::string& type, const registry::Failure& why) {
                        "than this cluster allows. Use a shorter lease.");
   }
   if (why.error == registry::Error::kInvalid &&
-      (why.detail.find("cluster version") != std::string::npos ||
+      (why.detail.contains("cluster version") ||
        why.detail == registry::kVolatileBesideDurable)) {
     return Problem(Code::kInvalid, what + ": " + why.detail + ".");
   }

@@ -137,8 +137,7 @@ void Background::On(const registry::ViewHindered& hindered) {
   if (!refused && hindered.why.error == registry::Error::kUnavailable) {
     ReportIfStale(found->second);
   }
-  const bool breaks =
-      hindered.why.detail.find(registry::kResponseBreaks) != std::string::npos;
+  const bool breaks = hindered.why.detail.contains(registry::kResponseBreaks);
   if ((!refused && !overtaken && !breaks) ||
       net::Now() < report_watch_limit_at_) {
     return;

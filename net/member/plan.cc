@@ -177,7 +177,7 @@ bool AreEndpointsElsewhere(const RegistrydConfig& config,
 std::vector<std::string> UnlistedWarnings(const MemberFacts& facts) {
   const auto is_routable = [](const std::string& host) {
     const bool numeric =
-        host.find(':') != std::string::npos ||
+        host.contains(':') ||
         host.find_first_not_of("0123456789.") == std::string::npos;
     return numeric && !IsLoopback(host) && !host.starts_with("fe80:");
   };

@@ -175,7 +175,7 @@ std::string ExplainCorruption(const RegistrydConfig& config,
   const std::string cause =
       message.substr(0, message.find(" Move the files out of "));
   if (IsOnlyNode(config) &&
-      cause.find(raft::storage::kOnlyTheEndIsCorrupt) != std::string::npos) {
+      cause.contains(raft::storage::kOnlyTheEndIsCorrupt)) {
     return absl::StrCat(
         cause,
         "\n  `cluster` lists no other node that has the data. To see what a "

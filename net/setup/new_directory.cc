@@ -91,8 +91,7 @@ bool HasOnlyRemains(const std::string& path, Creator of) {
   return names.ok() &&
          std::ranges::all_of(*names, [of](const std::string& name) {
            return name == "lost+found" || name == MarkerName(of) ||
-                  std::find(kRemains.begin(), kRemains.end(), name) !=
-                      kRemains.end();
+                  std::ranges::contains(kRemains, name);
          });
 }
 

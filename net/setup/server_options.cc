@@ -140,7 +140,7 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
         raft::Version(static_cast<uint32_t>(config.cluster_version));
   }
   for (const registry::MemberStatus& member : config.cluster) {
-    if (std::ranges::find(config.absent, member.node) != config.absent.end()) {
+    if (std::ranges::contains(config.absent, member.node)) {
       options.replica.absent.push_back(member.node);
     }
   }
@@ -201,7 +201,7 @@ void WarnOfStrangers(const RegistrydConfig& config, const Log& log) {
 }
 
 std::string WarningOfToken(const RegistrydConfig& config) {
-  return config.cluster_token.find("\u00a0") == std::string::npos
+  return !config.cluster_token.contains("\u00a0")
              ? ""
              : "cluster_token contains a no-break space (U+00A0), so it "
                "differs from the same token with an ordinary space";

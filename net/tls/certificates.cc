@@ -400,7 +400,7 @@ bool IsOf(X509* certificate, const std::string& host) {
   if (!no_address) {
     return X509_check_ip_asc(certificate, host.c_str(), 0) == 1;
   }
-  if (host.find(':') != std::string::npos) {
+  if (host.contains(':')) {
     return std::ranges::count(NamesOf(certificate), host) > 0;
   }
   return X509_check_host(certificate, host.data(), host.size(),

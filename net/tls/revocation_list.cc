@@ -145,7 +145,7 @@ bool RevocationList::ReadFields(std::string_view fields) {
   const std::string_view entries =
       TakeElement(&fields, V_ASN1_SEQUENCE).content;
   // Only the list's extensions may follow.
-  is_delta_ = fields.find(kDeltaIndicator) != std::string_view::npos;
+  is_delta_ = fields.contains(kDeltaIndicator);
   return (fields.empty() || fields.starts_with('\xa0')) && ReadEntries(entries);
 }
 
@@ -164,7 +164,7 @@ bool RevocationList::ReadEntries(std::string_view entries) {
           !NamesCa(entry.substr(at + kCertificateIssuer.size()), issuer());
     }
     has_foreign_entries_ |= foreign;
-    if (!foreign && entry.find(kRemoveFromCrl) == std::string_view::npos) {
+    if (!foreign && !entry.contains(kRemoveFromCrl)) {
       serials_.push_back(serial);
     }
   }

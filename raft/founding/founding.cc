@@ -10,7 +10,7 @@ namespace raregistry::raft {
 namespace {
 
 bool Contains(const std::vector<NodeId>& nodes, NodeId node) {
-  return std::ranges::find(nodes, node) != nodes.end();
+  return std::ranges::contains(nodes, node);
 }
 
 bool Names(const Founders& founders, NodeId node, DiskId disk) {
@@ -135,8 +135,7 @@ bool Founding::Answered(const Founder& founder) const {
   }
   const FounderSays::Agreement agreement{options_.self, question_};
   return heard->second.old_release ||
-         std::ranges::find(heard->second.says.agrees, agreement) !=
-             heard->second.says.agrees.end();
+         std::ranges::contains(heard->second.says.agrees, agreement);
 }
 
 // A node of release 1.0 holds no set; that it was blank is all there is.

@@ -52,7 +52,7 @@ Failure CauseOf(const CallResult& result) {
              cause.detail.starts_with(kTypeNotHosted)) {
     cause.detail = "no program has ever hosted the recipient's " + cause.detail;
   } else if (cause.error == Error::kNoSpace &&
-             cause.detail.find(kTooManySessions) == std::string::npos) {
+             !cause.detail.contains(kTooManySessions)) {
     std::string_view refusal = cause.detail;
     const Shortage short_of = TakeShortage(&refusal);
     cause.detail =

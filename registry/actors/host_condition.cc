@@ -16,7 +16,7 @@ constexpr raft::Duration kReportInterval = raft::Millis(10'000);
 constexpr uint32_t kHungReportsMax = 32;
 
 bool TakesMessages(const ListedHost& host) {
-  return host.marks.find(kMessagesMark) != std::string::npos;
+  return host.marks.contains(kMessagesMark);
 }
 
 std::string HungText(const HostCondition::Handler& one, raft::Duration time) {

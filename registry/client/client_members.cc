@@ -56,8 +56,7 @@ bool Client::BelongsToCluster(LaneState* lane, raft::FoundingId founding,
   const raft::Duration stays =
       Leased(sessions_[0]) ? options_.session_ttl : kClusterStays;
   if ((!replaced && now_ - cluster_heard_ < stays) ||
-      std::ranges::find(options_.endpoints, lane->route.address()) ==
-          options_.endpoints.end()) {
+      !std::ranges::contains(options_.endpoints, lane->route.address())) {
     return false;
   }
   founding_ = founding;

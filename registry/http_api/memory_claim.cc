@@ -65,8 +65,7 @@ MemoryClaim::Kind KindOfClaim(const HttpRequest& request,
 
 std::optional<std::string> RenewalOfHold(const HttpRequest& request) {
   // Most requests need no parsing. Each letter of "hold" is encoded as %6X.
-  if (request.target.find("hold") == std::string::npos &&
-      request.target.find("%6") == std::string::npos) {
+  if (!request.target.contains("hold") && !request.target.contains("%6")) {
     return std::nullopt;
   }
   const auto target = ParseTarget(request.target);

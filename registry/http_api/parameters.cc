@@ -77,7 +77,7 @@ void Parameters::CheckSessionName(const std::string& name) {
 
 void Parameters::Know(const std::vector<std::string>& names) {
   for (const auto& [name, value] : target_->parameters) {
-    if (std::ranges::find(names, name) != names.end()) continue;
+    if (std::ranges::contains(names, name)) continue;
     const std::optional<std::string> closest = Closest(name, names);
     // The Python package matches "there is no parameter machine".
     return Refuse(absl::StrCat(

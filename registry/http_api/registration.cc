@@ -52,7 +52,7 @@ bool RegistrationExchange::OnFailure(const Failure& failure, raft::Time now) {
     return false;
   }
   // The leader accepts a repeated registration beyond the rate.
-  if (failure.detail.find(kTooManyRequests) != std::string::npos) {
+  if (failure.detail.contains(kTooManyRequests)) {
     return !Write().has_value();
   }
   return !Call(next(), then_,

@@ -34,8 +34,7 @@ SubscriptionEvent::SubscriptionEvent(const SubscriptionChanged& changed)
   } else if (result.error != Error::kOk) {
     refusal = ActorErrorResponse(result.error, result.text);
     bytes = ProblemEvent(last ? "end" : "waiting", refusal);
-  } else if (IsValidUtf8(result.text) &&
-             result.text.find('\r') == std::string::npos) {
+  } else if (IsValidUtf8(result.text) && !result.text.contains('\r')) {
     bytes = ServerSentEvent("", result.text);
   } else {
     bytes = ServerSentEvent("base64", absl::Base64Escape(result.text));

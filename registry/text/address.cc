@@ -30,7 +30,7 @@ absl::StatusOr<HostAndPort> ParseHostAndPort(std::string_view text) {
   const std::string_view port = text.substr(colon + 1);
   if (host.starts_with('[') && host.ends_with(']')) {
     host = host.substr(1, host.size() - 2);
-  } else if (host.find(':') != std::string_view::npos) {
+  } else if (host.contains(':')) {
     return InvalidAddress(text, "an IPv6 address must be in brackets");
   }
   if (host.empty()) return InvalidAddress(text, "the host is missing");
@@ -53,7 +53,7 @@ bool IsPlainAddress(std::string_view text) {
   const std::string& host = address->host;
   if (text.starts_with('[')) {
     in6_addr unused{};
-    return host.find('\0') == std::string::npos &&
+    return !host.contains('\0') &&
            inet_pton(AF_INET6, host.c_str(), &unused) == 1;
   }
   // No resolver knows a name that ends with a number, such as 999.1.1.1.
@@ -61,13 +61,12 @@ bool IsPlainAddress(std::string_view text) {
                           absl::ascii_isdigit) &&
       !host.ends_with('.')) {
     in_addr unused{};
-    return host.find('\0') == std::string::npos &&
+    return !host.contains('\0') &&
            inet_pton(AF_INET, host.c_str(), &unused) == 1;
   }
   // To nginx and HAProxy, "unix:80" is the path of a socket.
   return host.size() <= kHostBytesMax && absl::ascii_isalnum(host.front()) &&
-         !absl::EqualsIgnoreCase(host, "unix") &&
-         host.find("..") == std::string::npos &&
+         !absl::EqualsIgnoreCase(host, "unix") && !host.contains("..") &&
          std::ranges::all_of(host, [](char c) {
            return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == '_';
          });

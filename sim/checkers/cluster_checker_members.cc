@@ -48,7 +48,7 @@ std::vector<Electorate> ClusterChecker::electorates() const {
   std::vector<Electorate> all;
   const auto add = [&all](const raft::Membership& members) {
     for (const Electorate one : ElectoratesOf(members)) {
-      if (std::find(all.begin(), all.end(), one) == all.end()) {
+      if (!std::ranges::contains(all, one)) {
         all.push_back(one);
       }
     }
@@ -63,8 +63,7 @@ std::vector<Electorate> ClusterChecker::electorates() const {
       add(members);
     }
     for (raft::Member& member : members.members) {
-      if (std::find(replaced.begin(), replaced.end(), member.node) !=
-          replaced.end()) {
+      if (std::ranges::contains(replaced, member.node)) {
         member.before = member.after = raft::Standing::kNone;
         add(members);
       }

@@ -72,7 +72,7 @@ class MemberDownloader {
     const std::lock_guard turn(turns->sending);
     for (const std::string& id : ids) {
       if (failed) break;
-      if (id.find(options_.match) == std::string::npos) continue;
+      if (!id.contains(options_.match)) continue;
       downloads.push_back(Store(id));
       downloads.back().ends_early = paused_;
       downloads.back().captured_at = captured_at_;

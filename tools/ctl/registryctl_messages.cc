@@ -79,7 +79,7 @@ std::string WhyNoHostDelivers(const registry::HostList& hosts) {
   bool has_paused = false;
   for (const registry::ListedHost& host : hosts) {
     has_old |= !host.durable.has_value();
-    if (host.marks.find(registry::kMessagesMark) == std::string::npos) {
+    if (!host.marks.contains(registry::kMessagesMark)) {
       has_paused |= host.durable.value_or(false);
     } else {
       if (host.health != registry::HostHealth::kStuck) {

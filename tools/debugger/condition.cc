@@ -132,7 +132,7 @@ std::string Condition::WhyNeverSimulated(uint32_t nodes) const {
       return "no_majority misses some outages, so it cannot prove that there "
              "was none; use `expect write_gap<=TIME`";
     }
-    if (part.word == "key" && part.value.find('/') == std::string::npos) {
+    if (part.word == "key" && !part.value.contains('/')) {
       return "a key begins with its registry, as in key=unique/" + part.value;
     }
     const bool single = part.word == "answer" ||
@@ -185,8 +185,8 @@ bool Condition::Matches(const NameChange& name) const {
 bool Condition::Holds(const Part& part, const Turn& turn,
                       bool no_majority) const {
   if (part.word == "key") {
-    return std::ranges::find(turn.keys, part.value) != turn.keys.end() ||
-           std::ranges::find(turn.names, part.value, Full) != turn.names.end();
+    return std::ranges::contains(turn.keys, part.value) ||
+           std::ranges::contains(turn.names, part.value, Full);
   }
   const auto matches = [this](const auto& one) { return Matches(one); };
   if (part.word == "gone") return std::ranges::any_of(turn.names, matches);
@@ -248,7 +248,7 @@ absl::StatusOr<TurnFilter> TurnFilter::Parse(
         word.ends_with(":") ? word.substr(0, word.size() - 1) : word);
     if (session.ok() && *session > 0) {
       only.sessions_.emplace_back(static_cast<uint64_t>(*session));
-    } else if (word.find('/') != std::string::npos) {
+    } else if (word.contains('/')) {
       only.names_.emplace_back(word);
     } else {
       const absl::StatusOr<raft::NodeId> member = ParseNode(word);
@@ -265,7 +265,7 @@ absl::StatusOr<TurnFilter> TurnFilter::Parse(
 
 bool TurnFilter::Shows(const Turn& turn) const {
   const auto has = [](const auto& list, const auto& what) {
-    return std::ranges::find(list, what) != list.end();
+    return std::ranges::contains(list, what);
   };
   if (!members_.empty() && !has(members_, turn.place.member)) return false;
   if (names_.empty() && sessions_.empty()) return true;

@@ -20,9 +20,14 @@ OTHER_SYSTEMS = {
     "unknown": None,
 }
 
+
+def gxx(version, runtime="missing"):
+    return f'case "$1" in -dumpfullversion) echo {version};; *) echo {runtime};; esac'
+
+
 # bazelw finds only these real programs, so it can neither install nor download.
 REAL = "bash cat chmod cp cut dirname flock grep mkdir mktemp readlink rm sed sha256sum"
-REAL += " tr"
+REAL += " tr ln mv"
 FAKES = {
     "dpkg-query": 'shift 2; printf "%s\\n" "$@" >"$RECORDS/packages"\n'
     'printf "installed %s\\n" "$@"',
@@ -31,6 +36,7 @@ FAKES = {
     "config) echo channel_alias: file:///mirror/; exit;; esac\n"
     'echo creating >&2; while [ "$1" != --prefix ]; do shift; done\n'
     'mkdir -p "$2/bin"; cp "$RECORDS/bazel" "$2/bin/bazel-real"',
+    "g++": gxx("16.2.0"),
     "getconf": "echo glibc 2.34",
     "uname": "echo Linux x86_64",
     "sleep": "",
@@ -81,13 +87,22 @@ class Run:
                 path.read_text().splitlines() if path.exists() else None
                 for path in (folder / "packages", folder / "arguments")
             )
+            first = (self.arguments or [""])[0]
+            self.options = self.links = None
+            if first.startswith("--bazelrc="):
+                options = Path(self.arguments.pop(0).removeprefix("--bazelrc="))
+                self.options = options.read_text()
+                self.links = {
+                    str(link.relative_to(options.parent)): link.readlink().name
+                    for link in options.parent.glob("*/*")
+                    if link.is_symlink()
+                }
 
 
 class BazelwTest(unittest.TestCase):
     def assert_tolerates_warnings(self, run):
-        self.assertEqual((run.code, run.arguments[1:]), (0, ["build"]))
-        option, path = run.arguments[0].split("=", 1)
-        self.assertEqual(option, "--bazelrc")
+        self.assertEqual((run.code, run.arguments), (0, ["build"]))
+        path = run.options.partition("import %workspace%/")[2].strip()
         self.assertIn("build --copt=-Wno-error\n", Path(path).read_text())
 
     def assert_conda(self, run):
@@ -104,6 +119,33 @@ class BazelwTest(unittest.TestCase):
         self.assertEqual(run.arguments, ["build", "a b"])
         self.assertIn("libboost1.81-dev", run.packages)
         self.assertNotIn("libboost-dev", run.packages)
+        self.assertNotIn("other_compilers", run.options)
+
+    def test_an_old_compiler_is_replaced_by_conda_or_refused(self):
+        for fakes in {"g++": gxx("12.2.0")}, {"g++": None}, {"g++": "exit 1"}:
+            run = Run(DEBIAN_12, "build", fakes=fakes)
+            self.assert_conda(run)
+            self.assertIn("no g++ 16", run.message)
+            self.assertIsNone(run.packages)
+            for request in {"RAREGISTRY_DEBIAN": "none"}, {"RAREGISTRY_WITH": "lint"}:
+                self.assert_refused(Run(DEBIAN_12, fakes=fakes, **request), "g++ 16")
+
+    def test_the_toolchain_has_the_compiler_and_cmake_from_the_path(self):
+        fakes = {"g++": gxx("12.2.0"), "g++-16": gxx("16.1.0"), "cmake": ""}
+        run = Run(DEBIAN_12, "build", fakes=fakes)
+        self.assertRegex(run.options, r"CC=(\S+/gcc-16.1.0-\w+/bin)/gcc \S+PATH=\1:")
+        for link, target in ("gcc", "gcc-16"), ("c++", "g++-16"), ("cmake", "cmake"):
+            self.assertEqual(run.links[f"bin/{link}"], target)
+        self.assertNotIn("rpath", run.options)
+
+    def test_programs_find_a_runtime_that_is_not_the_systems(self):
+        run = Run(DEBIAN_12, "build", fakes={"g++": gxx("16.2.0", "$RECORDS/uname")})
+        self.assertRegex(run.options, r"-rpath,\S+/gcc-16.2.0-\w+/lib ")
+        self.assertEqual(run.links["lib/libstdc++.so.6"], "uname")
+
+    def test_a_newer_compiler_may_warn(self):
+        run = Run(DEBIAN_12, "build", fakes={"g++": gxx("17.1.0")})
+        self.assert_tolerates_warnings(run)
 
     def test_another_bazel_on_the_path_is_ignored(self):
         fakes = {"usr/bin/bazel-4": FAKES["bazel"], "bazel": "exit 37"}
@@ -142,13 +184,12 @@ class BazelwTest(unittest.TestCase):
         self.assert_conda(Run(UBUNTU, "build", fallback=DEBIAN_13))
 
     def test_optional_packages_depend_on_the_release(self):
-        for system, expected in (
-            (DEBIAN_12, {"clang", "libclang-rt-14-dev"}),
-            (DEBIAN_13, {"clang", "libclang-rt-dev"}),
-        ):
+        for system, has_etcd in (DEBIAN_12, False), (DEBIAN_13, True):
             plain = Run(system, "build").packages
             with_clang = Run(system, "build", "--config=clang").packages
-            self.assertEqual(set(with_clang) - set(plain), expected)
+            self.assertEqual(set(with_clang) - set(plain), {"clang-22"})
+            peers = Run(system, "build", RAREGISTRY_WITH="peers").packages
+            self.assertEqual("etcd-server" in peers, has_etcd)
 
     def test_services_are_installed_only_on_request(self):
         services = {"haproxy", "nginx", "prometheus"}

@@ -10,6 +10,7 @@ and compile_commands.json are there too, so that Bazel is free for other work.
 """
 
 import concurrent.futures
+import functools
 import json
 import os
 import pathlib
@@ -27,7 +28,7 @@ SOURCES = (".cc", ".h", ".py")
 PYTHON = ["/usr/bin/python3", "-m"]
 # Flags that only gcc knows.
 GCC_ONLY = ("-fno-canonical", "-Wunused-but-set", "-Wno-free-nonheap")
-# Built for the clang-tidy of Debian 12, which finds it here.
+# Built for this release of clang-tidy, which finds it here.
 PLUGIN = "bazel-bin/tools/lint/main_file_only.so"
 # A tenth faster: clang-tidy holds all headers in memory.
 FAST = {**os.environ, "GLIBC_TUNABLES": "glibc.malloc.hugetlb=1"}
@@ -57,6 +58,13 @@ def chosen(files: Iterable[str], exempted: set[str], named: list[str]) -> list[s
     return [name for name in new if not named or name in named]
 
 
+@functools.cache
+def standard_library(compiler: str) -> str:
+    """The flag that gives clang the C++ library of the build's g++."""
+    libgcc = subprocess.check_output([compiler, "-print-libgcc-file-name"], text=True)
+    return f"--gcc-install-dir={pathlib.Path(libgcc.strip()).resolve().parent}"
+
+
 def tidy_command(entry: dict[str, object]) -> Command:
     """clang-tidy with the flags that the file is compiled with."""
     arguments = entry["arguments"]
@@ -68,13 +76,14 @@ def tidy_command(entry: dict[str, object]) -> Command:
     ]
     # Do not run in `directory`, because Bazel cleans that directory up.
     return str(ROOT), [
-        "clang-tidy",
+        "clang-tidy-22",
         "--quiet",
         f"--load={ROOT}/{PLUGIN}",
         "--checks=raregistry-main-file-only",  # beside those of the configuration
         f"--config-file={ROOT}/.clang-tidy",
         str(entry["file"]),
         "--",
+        standard_library(arguments[0]),
         *flags,
     ]
 

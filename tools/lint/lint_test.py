@@ -35,11 +35,12 @@ class LintTest(unittest.TestCase):
     def test_the_flags_of_the_compiler(self):
         entry = {
             "file": "raft/new.cc",
-            "arguments": ["gcc", "-std=c++20", "-c", "raft/new.cc"],
+            "arguments": ["gcc", "-std=c++23", "-c", "raft/new.cc"],
         }
         folder, words = lint.tidy_command(entry)
         self.assertEqual(folder, str(lint.ROOT))
-        self.assertEqual(words[-2:], ["--", "-std=c++20"])
+        flags = " ".join(words[words.index("--") + 1 :])
+        self.assertRegex(flags, r"^--gcc-install-dir=/\S+ -std=c\+\+23$")
 
     def test_what_a_linter_says_is_kept(self):
         self.assertEqual(lint.complaints([("/", ["true"])]), "")

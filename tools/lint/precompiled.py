@@ -41,7 +41,7 @@ def precompile(
     flags = list(flags_of.values())
     shared = SAME + [flag for flag in frequent(flags) if flag[:2] in ("-D", "-I")]
     made = subprocess.run(
-        ["clang++-14", *flags[0], *shared, "-w", "-fpch-instantiate-templates"]
+        ["clang++-22", *flags[0], *shared, "-w", "-fpch-instantiate-templates"]
         + ["-xc++-header", str(header), "-o", f"{header}.pch"],
         cwd=root,
         check=False,

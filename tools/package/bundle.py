@@ -1,12 +1,14 @@
-"""Makes the installation of a conda-forge build independent of its environment.
+"""Makes an installation independent of the toolchain that ./bazelw has provided.
 
-The environment's shared libraries are copied into the installation. An application's
-search path gets only PUBLIC, so that it keeps its own OpenSSL and Protobuf.
+The toolchain's shared libraries are copied into the installation. Those are all of
+conda-forge's, or the runtime of a g++ that is not Debian's. An application's search
+path gets only PUBLIC, so that it keeps its own OpenSSL and Protobuf.
 """
 
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import tempfile
 
@@ -35,9 +37,9 @@ class Bundle:
 
     @staticmethod
     def of(binary: pathlib.Path) -> "Bundle | None":
-        """Returns None unless conda-forge's compiler has linked `binary`."""
+        """Returns None if `binary` uses only the system's libraries."""
         for path in ":".join(dynamic_entries(binary, "RPATH|RUNPATH")).split(":"):
-            if os.path.isabs(path) and os.path.isdir(f"{path}/../conda-meta"):
+            if os.path.isabs(path) and os.path.isfile(f"{path}/../bazelrc"):
                 return Bundle(pathlib.Path(path))
         return None
 
@@ -80,8 +82,9 @@ class Bundle:
             file = pathlib.Path(directory, "binary")
             file.write_bytes(data)
             self._needed.update(dynamic_entries(file, "NEEDED"))
-            patchelf = self._source.parent / "bin/patchelf"
+            own = shutil.which("patchelf", path=self._source.parent / "bin")
+            patchelf = own or "patchelf"
             # Unlike RUNPATH, RPATH takes precedence over LD_LIBRARY_PATH.
-            command = [str(patchelf), "--force-rpath", "--set-rpath", path, str(file)]
+            command = [patchelf, "--force-rpath", "--set-rpath", path, str(file)]
             subprocess.run(command, check=True)
             return file.read_bytes()

@@ -38,13 +38,14 @@ int main() {
   std::cout << found->value << '\\n';
 }
 """
-# The header needs neither exceptions nor Protobuf, and causes no warnings.
+# The header needs no C++23, exceptions or Protobuf, and causes no warnings.
 USERS_EXAMPLE = """
 flags="-std=c++20 $(pkg-config --cflags --libs raregistry)"
 g++ -Wall -Wextra -Werror -fno-exceptions users.cc -o users $flags
 echo ann set Ann | ./users
 echo ann get | ./users
 """
+# A project that was written for release 1.0.
 CMAKE = """
 cmake_minimum_required(VERSION 3.18)
 project(program CXX)

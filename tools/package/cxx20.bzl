@@ -1,20 +1,21 @@
-"""Offers a library to other projects as C++20, without a second copy of Protobuf.
+"""Offers a library to projects that use C++20 or later, without a second copy of Protobuf.
 
-A transition adds the compiler flag for a WORKSPACE project. A Bzlmod project must set the flag
-itself: it compiles Abseil from source, and Abseil's types depend on the language standard.
+Our sources need C++23. A transition adds that flag for a WORKSPACE project. A Bzlmod project
+compiles Abseil from source, and Abseil's types differ before C++20, so the project must select
+C++20 or later itself. tools/unity_build then adds the flag to our libraries alone.
 """
 
 load("@raregistry_rules//:defs.bzl", "BZLMOD")
 load("@rules_cc//cc:defs.bzl", "CcInfo", "cc_common")
 
 _CXXOPT = "//command_line_option:cxxopt"
-_STANDARD = "-std=c++20"
+_STANDARD = "-std=c++23"
 
 _NEEDS_CXX20 = """\
 RaRegistry shares Abseil and Protobuf with your program, so the whole build must use C++20 or later.
 Add this line to the end of your .bazelrc:
 
-    build --cxxopt=-std=c++20 --host_cxxopt=-std=c++20
+    build --cxxopt=-std=c++23 --host_cxxopt=-std=c++23
 """
 
 def _cxx20_impl(settings, _attr):

@@ -77,7 +77,7 @@ def link(package, own=""):
 
 def outcome(library):
     """The shared library of a conda-forge build has its own hidden copies."""
-    conda = (lib / bundle.PUBLIC).exists()
+    conda = (lib / bundle.PRIVATE).exists()
     return "^held$" if conda else f"own {library} .*raregistry::isolated"
 
 
@@ -113,7 +113,7 @@ class LinkingTest(unittest.TestCase):
         for symbol in shell(f"{symbols} -g --defined-only").splitlines():
             self.assertIn("raregistry::v1::", symbol)
         foreign = "google::|utf8_range|SSL|EVP_|X509|CRYPTO"
-        if not (lib / bundle.PUBLIC).exists():
+        if not (lib / bundle.PRIVATE).exists():
             foreign += "|[aA]bsl"
         self.assertEqual(re.findall(f".*(?:{foreign}).*", shell(f"{symbols} -u")), [])
 
@@ -156,7 +156,7 @@ class LinkingTest(unittest.TestCase):
         self.assertIn("libprotobuf", loaded)
         for path in re.findall(r"=> (\S+)", loaded):
             self.assertTrue(path.startswith((str(work), "/lib", "/usr/lib")), path)
-        self.assertEqual(shell("grep -rl /raregistry/env- moved || true"), "")
+        self.assertEqual(shell("grep -rlE 'raregistry/(env|gcc)-' moved || true"), "")
 
     def test_cmake_versions_and_ranges(self):
         accepted = ["", "1.0", "1.3.0 EXACT", "0.9...2", "1.0...1.3", "1.3...<2"]

@@ -6,6 +6,7 @@ With these rules, file-local names must be unique among all sources of a target.
 --config=apart compiles each file separately, which reveals a missing #include.
 """
 
+load("@raregistry_rules//:defs.bzl", "BZLMOD")
 load("@rules_cc//cc:defs.bzl", _cc_binary = "cc_binary", _cc_library = "cc_library", _cc_test = "cc_test")
 load("//tools/tidy:quick.bzl", "suite_tags")
 
@@ -124,6 +125,8 @@ def cc_library(name, srcs = [], precompiled = "standard", **kwargs):
       precompiled: the highest level of //tools/unity_build that the sources include anyway, or None.
       **kwargs: of the rule.
     """
+    if BZLMOD:  # The project may use C++20; see tools/package/cxx20.bzl.
+        kwargs["copts"] = kwargs.get("copts", []) + ["-std=c++23"]
     joined = _joined(name, srcs, kwargs.get("testonly", False))
     _cc_library(name = name, srcs = joined, **with_precompiled(srcs and precompiled, kwargs))
 

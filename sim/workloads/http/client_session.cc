@@ -59,7 +59,7 @@ HttpConnection ClientSession::Send(HttpCall call, Callback on_response) {
         if (response != nullptr && IsLostBy(*response)) return Lose();
         on_response(response);
       };
-  const bool holds = call.target.find("hold") != std::string::npos;
+  const bool holds = call.target.contains("hold");
   const HttpConnection connection = client_.caller->Start(std::move(call));
   if (holds) holding_connections_.push_back(connection);
   return connection;

@@ -45,7 +45,7 @@ uint64_t FreeBytesOf(SimDisk* disk) {
 uint64_t LargestSnapshot(const SimDisk& disk) {
   size_t largest = 0;
   for (const std::string& path : disk.Files()) {
-    if (path.find("/snapshot-") == std::string::npos) continue;
+    if (!path.contains("/snapshot-")) continue;
     largest = std::max(largest, disk.Peek(path).value_or("").size());
   }
   return largest;

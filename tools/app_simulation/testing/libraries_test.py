@@ -106,7 +106,7 @@ def build(name, source, *flags):
     for header in re.findall(r"#include <((?:catch|doct|sqlite|uuid).*)>", source):
         skip.require(os.path.exists(f"/usr/include/{header}"), header)
     pathlib.Path(f"{name}.cc").write_text(PRELUDE + source)
-    command = ["g++", "-std=c++20", "-Wall", "-Werror", *INCLUDES, f"{name}.cc"]
+    command = ["g++", "-std=c++23", "-Wall", "-Werror", *INCLUDES, f"{name}.cc"]
     subprocess.run([*command, *LIBRARIES, *flags, "-o", name], check=True)
 
 

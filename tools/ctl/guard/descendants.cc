@@ -75,7 +75,7 @@ std::vector<pid_t> Descendants::Find(pid_t child) const {
     for (auto it = first; it != last; ++it) found.push_back(it->second);
   }
   found.erase(found.begin());
-  if (child != 0 && std::ranges::find(found, child) == found.end()) {
+  if (child != 0 && !std::ranges::contains(found, child)) {
     found.insert(found.begin(), child);
   }
   return found.empty() ? ChildrenByNumber() : found;

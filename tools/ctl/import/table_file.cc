@@ -41,7 +41,7 @@ char SeparatorOf(std::string_view line) {
   for (const char between : {',', ';', '\t'}) {
     const std::vector<std::string> cells = Cells(line, between);
     if (std::ranges::all_of(kTitles, [&cells](std::string_view title) {
-          return std::ranges::find(cells, title) != cells.end();
+          return std::ranges::contains(cells, title);
         })) {
       return between;
     }

@@ -43,7 +43,7 @@ int main() {
   return report && report.remarks.find("locks taken 0") == std::string::npos ? 0 : 1;
 }
 """
-CMAKE = """cmake_minimum_required(VERSION 3.18)
+CMAKE = """cmake_minimum_required(VERSION 4.4)
 project(program CXX)
 find_package(raregistry 1.0 REQUIRED)
 add_executable(program program.cc)
@@ -121,7 +121,7 @@ class ArchiveTest(unittest.TestCase):
     def test_every_library_has_its_license(self):
         versions = self.files["licenses/VERSIONS"].decode().splitlines()
         packages = [line.split()[0] for line in versions]
-        expected = "absl asio boost fmt gcc json protobuf spdlog ssl stdc++"
+        expected = "absl asio boost fmt gcc json protobuf spdlog ssl"
         for library in expected.split():
             self.assertTrue(any(library in name for name in packages), library)
         for package in packages:

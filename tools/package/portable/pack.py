@@ -30,6 +30,13 @@ CMAKE_LISTS = b"""# For FetchContent and add_subdirectory. This builds nothing.
 set(_raregistry_scope GLOBAL)
 include("${CMAKE_CURRENT_LIST_DIR}/lib/cmake/raregistry/raregistryConfig.cmake")
 """
+# The compiler need not be a Debian package.
+GCC_ARCHIVES = ("libstdc++.a", "libgcc.a", "libgcc_eh.a")
+GCC_NOTICE = b"""The programs contain parts of libgcc and libstdc++, the runtime of GCC.
+Copyright Free Software Foundation, Inc.
+License: GPL 3 or later, with the GCC Runtime Library Exception 3.1.
+See https://www.gnu.org/licenses/gcc-exception-3.1.html.
+"""
 COMMON_LICENSES = pathlib.Path("/usr/share/common-licenses")
 # 2020-01-01. GNU tar warns about the time 0.
 ENTRY_TIME = 1577836800
@@ -50,12 +57,13 @@ def linked_packages(maps: list[pathlib.Path]) -> list[str]:
         text = link_map.read_text(encoding="utf-8")
         archives = set(re.findall(r"^(/\S+\.a)\(", text, re.M))
         files |= {os.path.realpath(archive) for archive in archives}
+    files = {file for file in files if not file.endswith(GCC_ARCHIVES)}
     return sorted({line.split(":")[0] for line in query("-S", *sorted(files))})
 
 
 def licenses(packages: list[str]) -> dict[str, bytes]:
     """Returns each package's copyright file, and the license texts that it cites."""
-    files: dict[str, bytes] = {}
+    files = {"licenses/gcc.txt": GCC_NOTICE}
     for package in packages:
         notice = pathlib.Path("/usr/share/doc", package, "copyright").read_bytes()
         files[f"licenses/{package}.txt"] = notice
@@ -64,6 +72,8 @@ def licenses(packages: list[str]) -> dict[str, bytes]:
             if text.exists():
                 files[f"licenses/common-licenses/{text.name}"] = text.read_bytes()
     versions = query("-W", "-f=${Package} ${Version}\n", *packages)
+    gcc = subprocess.check_output(["g++", "-dumpfullversion"], text=True)
+    versions.append(f"gcc {gcc.strip()}")
     files["licenses/VERSIONS"] = "".join(f"{v}\n" for v in versions).encode()
     return files
 

@@ -18,7 +18,7 @@ _COMPILED_HERE = ["-lspdlog", "-lfmt"]
 _LINK = """
 set -e
 crypto=$(pkg-config --static --libs-only-l libcrypto | sed -E 's/-l(dl|m|pthread)\\b//g')
-exec /usr/bin/g++ "$@" $crypto -lz -Wl,--end-group,-Bdynamic
+exec g++ "$@" $crypto -lz -Wl,--end-group,-Bdynamic
 """
 
 def _static_program_impl(ctx):
