@@ -1,14 +1,16 @@
 """Makes an installation independent of the toolchain that ./bazelw has provided.
 
 The toolchain's shared libraries are copied into the installation. Those are all of
-conda-forge's, or the runtime of a g++ that is not Debian's. An application's search
-path gets only PUBLIC, so that it keeps its own OpenSSL and Protobuf.
+conda-forge's, or the runtime of a g++ that is not Debian's.
+
+With conda-forge, an application's search path gets only PUBLIC, so that it keeps its
+own OpenSSL and Protobuf. With Debian's libraries, only our programs use the copies,
+because older_libstdcxx.cc lets our libraries run with the application's runtime.
 """
 
 import os
 import pathlib
 import re
-import shutil
 import subprocess
 import tempfile
 
@@ -34,6 +36,7 @@ class Bundle:
     def __init__(self, source: pathlib.Path) -> None:
         self._source = source
         self._needed: set[str] = set()
+        self.is_conda = (source.parent / "conda-meta").is_dir()
 
     @staticmethod
     def of(binary: pathlib.Path) -> "Bundle | None":
@@ -82,9 +85,10 @@ class Bundle:
             file = pathlib.Path(directory, "binary")
             file.write_bytes(data)
             self._needed.update(dynamic_entries(file, "NEEDED"))
-            own = shutil.which("patchelf", path=self._source.parent / "bin")
-            patchelf = own or "patchelf"
             # Unlike RUNPATH, RPATH takes precedence over LD_LIBRARY_PATH.
-            command = [patchelf, "--force-rpath", "--set-rpath", path, str(file)]
-            subprocess.run(command, check=True)
+            options = ["--force-rpath", "--set-rpath", path]
+            if not self.is_conda and not place.startswith("bin/"):
+                options = ["--remove-rpath"]
+            tools = f"{self._source.parent}/bin/" if self.is_conda else ""
+            subprocess.run([f"{tools}patchelf", *options, file], check=True)
             return file.read_bytes()

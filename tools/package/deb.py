@@ -41,8 +41,10 @@ def needed_packages(binaries: list[pathlib.Path]) -> str:
     with tempfile.TemporaryDirectory() as directory:
         # dpkg-shlibdeps runs only in a source package.
         install.put(b"Source: raregistry\n", pathlib.Path(directory, CONTROL), 0o644)
+        # The dynamic linker of this machine may prefer the compiler's own runtime.
+        system = [f"-l{top}/{multiarch()}" for top in ("/lib", "/usr/lib")]
         found = subprocess.check_output(
-            ["dpkg-shlibdeps", "-O", "--warnings=0", *map(str, binaries)],
+            ["dpkg-shlibdeps", "-O", "--warnings=0", *system, *map(str, binaries)],
             cwd=directory,
             text=True,
         )

@@ -113,7 +113,7 @@ def contents(files: list[pathlib.Path], values: dict[str, str]) -> dict[str, byt
     shared = given.get("libraregistry.so")
     bundle = Bundle.of(shared) if shared else None
     flags = {k: given[n].read_text().split() for k, n in FLAGS.items() if n in given}
-    if bundle:
+    if bundle and bundle.is_conda:
         flags["RUNTIME_LIBS"] = []
         flags = {key: bundle.linker_flags(words) for key, words in flags.items()}
     values = values | {key: " ".join(words) for key, words in flags.items()}

@@ -13,6 +13,7 @@ import unittest
 
 import bundle
 import install
+import skip
 
 PROGRAM = """
 #include <raregistry/client.h>
@@ -154,9 +155,20 @@ class LinkingTest(unittest.TestCase):
     def test_installed_files_load_only_installed_and_system_libraries(self):
         loaded = shell(f"ldd {lib}/../bin/* {lib}/libraregistry.so")
         self.assertIn("libprotobuf", loaded)
+        system = re.findall(r"=> (\S+)", shell("/sbin/ldconfig -p"))
         for path in re.findall(r"=> (\S+)", loaded):
-            self.assertTrue(path.startswith((str(work), "/lib", "/usr/lib")), path)
+            self.assertTrue(path.startswith(str(work)) or path in system, path)
         self.assertEqual(shell("grep -rlE 'raregistry/(env|gcc)-' moved || true"), "")
+
+    def test_the_libraries_need_no_newer_runtime_than_in_release_1_7(self):
+        """If this fails, add the missing functions to older_libstdcxx.cc."""
+        if (lib / bundle.PRIVATE).exists():
+            skip.because("a conda-forge build gives applications its own runtime")
+        symbols = shell(f"objdump -T {lib}/libraregistry*.so")
+        self.assertIn("GLIBCXX_3.4.2", symbols)
+        newer = r"GLIBCXX_3\.4\.(?:3[1-9]|[4-9]\d)|CXXABI_1\.3\.(?:1[4-9]|[2-9]\d)"
+        self.assertEqual(re.findall(f".*(?:{newer}|GCC_1[3-9]).*", symbols), [])
+        self.assertNotRegex(shell(f"objdump -p {lib}/libraregistry*.so"), "R(UN)?PATH")
 
     def test_cmake_versions_and_ranges(self):
         accepted = ["", "1.0", "1.3.0 EXACT", "0.9...2", "1.0...1.3", "1.3...<2"]
