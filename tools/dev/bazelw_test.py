@@ -21,8 +21,9 @@ OTHER_SYSTEMS = {
 }
 
 
-def gxx(version, runtime="missing"):
-    return f'case "$1" in -dumpfullversion) echo {version};; *) echo {runtime};; esac'
+def gxx(version, runtime="missing", sysroot=""):
+    return f"""case "$1" in -dumpfullversion) echo {version};;
+        -print-sysroot) echo {sysroot};; *) echo {runtime};; esac"""
 
 
 # bazelw finds only these real programs, so it can neither install nor download.
@@ -121,8 +122,9 @@ class BazelwTest(unittest.TestCase):
         self.assertNotIn("libboost-dev", run.packages)
         self.assertNotIn("other_compilers", run.options)
 
-    def test_an_old_compiler_is_replaced_by_conda_or_refused(self):
-        for fakes in {"g++": gxx("12.2.0")}, {"g++": None}, {"g++": "exit 1"}:
+    def test_an_unsuitable_compiler_is_replaced_by_conda_or_refused(self):
+        for compiler in gxx("12.2.0"), gxx("16.2.0", sysroot="/env"), None, "exit 1":
+            fakes = {"g++": compiler}
             run = Run(DEBIAN_12, "build", fakes=fakes)
             self.assert_conda(run)
             self.assertIn("no g++ 16", run.message)

@@ -8,8 +8,11 @@ Usage: sudo tools/dev/debian13.sh [--keep=DIRECTORY] COMMAND...
 
 Installs a minimal Debian 13 with debootstrap, copies this checkout into it, and runs the
 command there. The copy includes uncommitted changes, but not the directory .git. The exit
-status is that of the command. The command inherits only the variables TERM and http_proxy.
-To set others, begin it with "env NAME=VALUE".
+status is that of the command. The command inherits only the variables TERM, http_proxy and
+https_proxy. To set others, begin it with "env NAME=VALUE".
+
+Debian 13 has no g++ 16, so ./bazelw uses conda-forge there. For that, the system gets curl,
+this machine's trusted certificates, and any micromamba on the PATH.
 
   --keep=DIRECTORY  Keeps the system in this directory, and reuses its packages and build
                     outputs next time. By default, the system is deleted afterwards.
@@ -64,10 +67,14 @@ root="$directory/root"
 if [[ ! -e "$directory/installed" ]]; then
   [[ -z "$(ls -A "$directory")" ]] ||
     die "$directory holds no complete system, but is not empty. Name a new directory."
-  "${isolated[@]}" --mount-proc debootstrap --variant=minbase trixie "$root" >&2 </dev/null
+  "${isolated[@]}" --mount-proc debootstrap --variant=minbase \
+    --include=ca-certificates,curl trixie "$root" >&2 </dev/null
   touch "$directory/installed"
 fi
 cp /etc/hosts /etc/resolv.conf "$root/etc/"
+[[ ! -f /etc/ssl/certs/ca-certificates.crt ]] ||
+  cp /etc/ssl/certs/ca-certificates.crt "$root/etc/ssl/certs/"
+! micromamba="$(type -P micromamba)" || cp "$micromamba" "$root/usr/bin/"
 rm -rf "$root/raregistry"
 mkdir "$root/raregistry"
 git ls-files -z --cached --others --exclude-standard |
@@ -78,7 +85,7 @@ git ls-files -z --cached --others --exclude-standard |
 # With a shared /dev/shm, nodes would delete the recordings of the other system's nodes.
 # The shell stays as process 1, which collects orphaned processes.
 "${isolated[@]}" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin TERM="${TERM:-dumb}" \
-  ${http_proxy:+"http_proxy=$http_proxy"} bash -ec '
+  ${http_proxy:+"http_proxy=$http_proxy"} ${https_proxy:+"https_proxy=$https_proxy"} bash -ec '
     mount --bind "$0" "$0"
     cd "$0"
     mount -t proc proc proc

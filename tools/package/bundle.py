@@ -1,11 +1,9 @@
 """Makes an installation independent of the toolchain that ./bazelw has provided.
 
-The toolchain's shared libraries are copied into the installation. Those are all of
-conda-forge's, or the runtime of a g++ that is not Debian's.
-
-With conda-forge, an application's search path gets only PUBLIC, so that it keeps its
-own OpenSSL and Protobuf. With Debian's libraries, only our programs use the copies,
-because older_libstdcxx.cc lets our libraries run with the application's runtime.
+The shared libraries of a conda-forge environment are copied into the installation. An
+application's search path gets only PUBLIC, so that it keeps its own OpenSSL and
+Protobuf. A build with Debian's libraries needs no copies (see older_libstdcxx.cc), and
+only loses its search path.
 """
 
 import os
@@ -84,11 +82,11 @@ class Bundle:
         with tempfile.TemporaryDirectory() as directory:
             file = pathlib.Path(directory, "binary")
             file.write_bytes(data)
-            self._needed.update(dynamic_entries(file, "NEEDED"))
-            # Unlike RUNPATH, RPATH takes precedence over LD_LIBRARY_PATH.
-            options = ["--force-rpath", "--set-rpath", path]
-            if not self.is_conda and not place.startswith("bin/"):
-                options = ["--remove-rpath"]
-            tools = f"{self._source.parent}/bin/" if self.is_conda else ""
-            subprocess.run([f"{tools}patchelf", *options, file], check=True)
+            command = ["patchelf", "--remove-rpath"]
+            if self.is_conda:
+                self._needed.update(dynamic_entries(file, "NEEDED"))
+                patchelf = str(self._source.parent / "bin/patchelf")
+                # Unlike RUNPATH, RPATH takes precedence over LD_LIBRARY_PATH.
+                command = [patchelf, "--force-rpath", "--set-rpath", path]
+            subprocess.run([*command, file], check=True)
             return file.read_bytes()

@@ -1,8 +1,7 @@
 """Makes the Debian package: deb.py OUTPUT.deb --files F... --version=V --soversion=N
 
 The package depends on the libraries that its programs are linked with, under the names
-and versions of the Debian release that builds it. It contains the compiler's runtime
-if Debian does not have that (bundle.py). The service's files are in debian/.
+and versions of the Debian release that builds it. The service's files are in debian/.
 """
 
 import argparse
@@ -11,7 +10,6 @@ import subprocess
 import sys
 import tempfile
 
-import bundle
 import deb_builder
 import install
 import man_page
@@ -96,7 +94,6 @@ def make(target: pathlib.Path, args: argparse.Namespace) -> None:
         )
         programs = sorted((root / "usr/bin").iterdir())
         shared = sorted((root / "usr" / lib).glob(f"*.so.{args.version}"))
-        shared += sorted((root / "usr" / lib / bundle.PUBLIC).glob("*"))
         for binary in programs + shared:
             subprocess.run(["strip", "--strip-unneeded", str(binary)], check=True)
         control = root / "DEBIAN"

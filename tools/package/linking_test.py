@@ -78,7 +78,7 @@ def link(package, own=""):
 
 def outcome(library):
     """The shared library of a conda-forge build has its own hidden copies."""
-    conda = (lib / bundle.PRIVATE).exists()
+    conda = (lib / bundle.PUBLIC).exists()
     return "^held$" if conda else f"own {library} .*raregistry::isolated"
 
 
@@ -114,7 +114,7 @@ class LinkingTest(unittest.TestCase):
         for symbol in shell(f"{symbols} -g --defined-only").splitlines():
             self.assertIn("raregistry::v1::", symbol)
         foreign = "google::|utf8_range|SSL|EVP_|X509|CRYPTO"
-        if not (lib / bundle.PRIVATE).exists():
+        if not (lib / bundle.PUBLIC).exists():
             foreign += "|[aA]bsl"
         self.assertEqual(re.findall(f".*(?:{foreign}).*", shell(f"{symbols} -u")), [])
 
@@ -160,15 +160,16 @@ class LinkingTest(unittest.TestCase):
             self.assertTrue(path.startswith(str(work)) or path in system, path)
         self.assertEqual(shell("grep -rlE 'raregistry/(env|gcc)-' moved || true"), "")
 
-    def test_the_libraries_need_no_newer_runtime_than_in_release_1_7(self):
+    def test_installed_files_need_no_newer_runtime_than_in_release_1_7(self):
         """If this fails, add the missing functions to older_libstdcxx.cc."""
-        if (lib / bundle.PRIVATE).exists():
+        if (lib / bundle.PUBLIC).exists():
             skip.because("a conda-forge build gives applications its own runtime")
-        symbols = shell(f"objdump -T {lib}/libraregistry*.so")
+        files = f"{lib}/libraregistry*.so {lib}/../bin/*"
+        symbols = shell(f"objdump -T {files}")
         self.assertIn("GLIBCXX_3.4.2", symbols)
         newer = r"GLIBCXX_3\.4\.(?:3[1-9]|[4-9]\d)|CXXABI_1\.3\.(?:1[4-9]|[2-9]\d)"
         self.assertEqual(re.findall(f".*(?:{newer}|GCC_1[3-9]).*", symbols), [])
-        self.assertNotRegex(shell(f"objdump -p {lib}/libraregistry*.so"), "R(UN)?PATH")
+        self.assertNotRegex(shell(f"objdump -p {files}"), "R(UN)?PATH")
 
     def test_cmake_versions_and_ranges(self):
         accepted = ["", "1.0", "1.3.0 EXACT", "0.9...2", "1.0...1.3", "1.3...<2"]

@@ -1,6 +1,6 @@
 // g++ 16 calls three functions that the libstdc++ of g++ 12 lacks. The
-// installed libraries contain their own, because an application that was linked
-// on Debian 12 loads the system's libstdc++ before it loads ours.
+// installed libraries and programs contain their own, so that they run on a
+// Debian 12 without the compiler, as earlier releases do.
 //
 // The definitions are weak, because a static libstdc++ has them too.
 
@@ -10,8 +10,10 @@
 #include <ios>
 #include <string>
 
+#if _GLIBCXX_USE_CXX11_ABI
 template void std::string::_M_replace_cold(char*, size_type, const char*,
                                            size_type, size_type);
+#endif
 
 namespace raregistry::package {
 

@@ -13,7 +13,14 @@ b config --env PATH=/usr/sbin:/usr/bin "$c"
 b commit -q --rm --timestamp 0 "$c" docker.io/library/debian:12-slim
 b build -q --pull-never --network host -t raregistry -f "$1" "$2"
 c=$(b from --pull-never raregistry)
-b add -q "$c" "${@:3}" /usr/bin/
+# Unlike the package's programs, these need the compiler's runtime. The first one knows where it is.
+runtime=$(ldd "$3" | sed -n 's/.*libstdc++.so.6 => \([^ ]*\).*/\1/p')
+b add -q "$c" "$(readlink -f "$runtime")" /opt/runtime/libstdc++.so.6
+for program in "${@:3}"; do
+    install "$program" program
+    [[ "$(head -c4 program)" != $'\177ELF' ]] || patchelf --set-rpath /opt/runtime program
+    b add -q "$c" program "/usr/bin/${program##*/}"
+done
 b commit -q --rm "$c" docker-archive:product.tar:localhost/raregistry:trial
 
 c=$(b from scratch)

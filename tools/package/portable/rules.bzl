@@ -15,10 +15,12 @@ _COMPILED_HERE = ["-lspdlog", "-lfmt"]
 
 # The libraries that a static libcrypto needs differ between Debian releases. The C library
 # stays dynamic, because it loads the host's modules to resolve names. Protobuf needs zlib.
+# conda-forge's g++ adds its own directory to the search path of every program.
 _LINK = """
 set -e
 crypto=$(pkg-config --static --libs-only-l libcrypto | sed -E 's/-l(dl|m|pthread)\\b//g')
-exec g++ "$@" $crypto -lz -Wl,--end-group,-Bdynamic
+g++ "$@" $crypto -lz -Wl,--end-group,-Bdynamic
+patchelf --remove-rpath "$2"
 """
 
 def _static_program_impl(ctx):
