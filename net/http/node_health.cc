@@ -55,7 +55,7 @@ std::string SecondsText(uint64_t micros) {
 class Exposition {
  public:
   template <typename T>
-  void Add(std::string_view name, std::string_view type, T value,
+  void Add(std::string_view name, std::string_view type, const T& value,
            std::string_view labels = "") {
     Describe(name, type);
     absl::StrAppend(&text_, std::string(name));
@@ -66,7 +66,7 @@ class Exposition {
     AddValue(counter, CounterValue(status, counter));
   }
   template <typename T>
-  void AddValue(const registry::CounterSpec& counter, T value,
+  void AddValue(const registry::CounterSpec& counter, const T& value,
                 std::string_view labels = "") {
     Describe(counter.metric, counter.type, counter.help);
     Add(counter.metric, counter.type, value, labels);

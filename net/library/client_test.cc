@@ -28,7 +28,7 @@ using std::chrono::milliseconds;
 using std::chrono::seconds;
 
 template <typename Registry>
-Error ErrorOfHold(Registry registry, const std::string& key,
+Error ErrorOfHold(const Registry& registry, const std::string& key,
                   const Value& value = {}) {
   const Held held = registry.Hold(key, value);
   return held.error();

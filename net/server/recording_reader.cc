@@ -64,6 +64,7 @@ registry::FetchReply RecordingReader::Serve(
                 "the download was interrupted: no recording is open on this "
                 "connection; try again"};
   }
+  // NOLINTNEXTLINE(performance-unnecessary-copy-initialization)
   const std::shared_ptr<Piece> piece = *found;
   if (piece->offset != request.offset) {
     Queue({connection, piece->id, request.offset});
@@ -94,6 +95,7 @@ void RecordingReader::ReadPieces() {
       wake_.wait(lock);
       continue;
     }
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization)
     const std::shared_ptr<Piece> piece = *next;
     lock.unlock();
     registry::FetchReply reply =

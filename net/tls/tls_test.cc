@@ -146,7 +146,6 @@ TEST_F(TlsTest, CarriesBytesBothWays) {
 
   std::string much;
   for (int i = 0; much.size() < 5'000'000; ++i) absl::StrAppend(&much, i, ",");
-  std::string sent;
   for (size_t at = 0, size = 1; at < much.size();
        at += size, size = size * 2 + 1) {
     client_->Send(here_.last, much.substr(at, size));
@@ -566,10 +565,12 @@ TEST(CertificatesTest, AFileThatEndsInsideAnObjectIsRejected) {
       ASSERT_EQ(accepts(both.substr(0, size)), complete) << size;
     }
   };
-  check_cuts([](auto text) { return RevocationFile::Parse(text) != nullptr; },
-             first.Revoke({7}), second.Revoke({8}));
-  check_cuts([](auto text) { return UseCertificates({.trusted = text}).ok(); },
-             first.certificate(), second.certificate());
+  check_cuts(
+      [](const auto& text) { return RevocationFile::Parse(text) != nullptr; },
+      first.Revoke({7}), second.Revoke({8}));
+  check_cuts(
+      [](const auto& text) { return UseCertificates({.trusted = text}).ok(); },
+      first.certificate(), second.certificate());
 }
 
 TEST(LogTextTest, EveryByteBecomesPrintable) {

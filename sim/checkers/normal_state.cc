@@ -24,7 +24,7 @@ constexpr char kOtherMemory[] = "bytes counted as memory beside its names";
 template <typename T>
 uint64_t HeapOf(const T& value) {
   const uint64_t before = raft::Allocations().bytes;
-  const T copy = value;
+  const T copy = value;  // NOLINT(performance-unnecessary-copy-initialization)
   // Without a use, the compiler may omit the copy's allocations.
   asm volatile("" : : "r"(&copy) : "memory");
   return raft::Allocations().bytes - before;

@@ -85,6 +85,7 @@ def tidy_command(entry: dict[str, object]) -> Command:
         "--",
         standard_library(arguments[0]),
         *flags,
+        "-Wno-deprecated-declarations",  # for RapidCheck, as in .bazelrc
     ]
 
 

@@ -40,7 +40,7 @@ class LintTest(unittest.TestCase):
         folder, words = lint.tidy_command(entry)
         self.assertEqual(folder, str(lint.ROOT))
         flags = " ".join(words[words.index("--") + 1 :])
-        self.assertRegex(flags, r"^--gcc-install-dir=/\S+ -std=c\+\+23$")
+        self.assertRegex(flags, r"^--gcc-install-dir=/\S+ -std=c\+\+23 -Wno-\S+$")
 
     def test_what_a_linter_says_is_kept(self):
         self.assertEqual(lint.complaints([("/", ["true"])]), "")

@@ -18,9 +18,7 @@ namespace raregistry::sim {
 class Surveyor : public SimulatedClient {
  public:
   Surveyor(ClientContext* context, Process process, uint32_t node)
-      : context_(context),
-        process_(process),
-        self_(context->seed, process, context->scheduler, context->network),
+      : self_(context->seed, process, context->scheduler, context->network),
         report_{.member = MemberAt(node)} {}
 
   void Ask() {
@@ -73,8 +71,6 @@ class Surveyor : public SimulatedClient {
   void Rest() override {}
 
  private:
-  ClientContext* const context_;
-  const Process process_;
   SimulatedProcess<registry::ClientLink> self_;
   registry::MemberReport report_;
   bool waits_ = false;

@@ -146,7 +146,7 @@ TEST(LibraryTest, NestedCallsDoNotExhaustTheThreadLimit) {
     });
     const Held outer = names.Start("outer", [&](const Message& message) {
       // The job of "inner" is then queued before this one waits for it.
-      names.CallThen("inner", "", [](auto) {});
+      names.CallThen("inner", "", [](const auto&) {});
       sleep_for(milliseconds(20));
       const auto reply = names.Call("inner", message.text);
       return reply ? *reply : reply.error().message;
@@ -185,7 +185,7 @@ TEST(LibraryTest, ASlowServerDelaysNoOther) {
     }
     for (const char* key : {"a", "b", "c", "d"}) {
       names.CallThen(key, "",
-                     [&done, key](auto reply) { done[key] = !!reply; });
+                     [&done, key](const auto& reply) { done[key] = !!reply; });
     }
     sleep_for(milliseconds(1'500));
     EXPECT_EQ(done.size(), 4);
@@ -229,7 +229,7 @@ TEST(LibraryTest, TheEndOfAClientWaitsForItsServersAndCallbacks) {
       });
       for (const char* text : {"1", "2", "3"}) {
         ++unfinished;
-        names.CallThen("slow", text, [&](auto) {
+        names.CallThen("slow", text, [&](const auto&) {
           sleep_for(milliseconds(300));
           --unfinished;
         });

@@ -149,7 +149,7 @@ void Books(World& world, bool mistaken) {
       const auto done = std::make_shared<std::latch>(4);
       for (const char* user : {"a", "b", "c", "d"}) {
         users.CallThen(user, "book", seat,
-                       [done](auto) { done->count_down(); });
+                       [done](const auto&) { done->count_down(); });
       }
       done->wait();
     }
