@@ -3,13 +3,11 @@
 load("@bazel_tools//tools/cpp:toolchain_utils.bzl", "find_cpp_toolchain")
 load("@rules_cc//cc:defs.bzl", "CcInfo", "cc_common")
 
-# clang can instantiate the headers' templates once for all sources. The other flags keep times
-# and the checkout's path out of the result, so that clones can share it through a cache.
+# clang can instantiate the headers' templates once for all sources. The second flag keeps the
+# times of files out of the result.
 _CLANG_FLAGS = [
     "-fpch-instantiate-templates",
     "-Xclang=-fno-pch-timestamp",
-    "--relocatable-pch",
-    "-isysroot/proc/self/cwd",
 ]
 
 def _precompiled_impl(ctx):
@@ -53,8 +51,9 @@ def _precompiled_impl(ctx):
         outputs = [compiled, listed],
         mnemonic = "CppPrecompile",
         progress_message = "Precompiling " + header.short_path,
-        env = {"PWD": "/proc/self/cwd"} if uses_clang else {},
-        use_default_shell_env = not uses_clang,
+        # clang 22 records absolute paths even with --relocatable-pch, so clones cannot share them.
+        execution_requirements = {"no-cache": ""} if uses_clang else {},
+        use_default_shell_env = True,
     )
     own = cc_common.create_compilation_context(headers = depset([header, compiled]))
     return [

@@ -88,9 +88,8 @@ _FAST_HEAP = [
     ":glibc.malloc.tcache_count=4000",
 ]
 
-# The paths in clang's precompiled header are relative to this root; see precompiled.bzl. clang's
-# validation would refuse a source with another -O level, and Bazel tracks the inputs anyway.
-_CLANG_FLAGS = ["-isysroot", ".", "-Xclang", "-fno-validate-pch"]
+# clang's validation would refuse a source with another -O level, and Bazel tracks the inputs anyway.
+_CLANG_FLAGS = ["-Xclang", "-fno-validate-pch"]
 
 def with_precompiled(header, attributes):
     """The attributes of a C++ rule whose source begins with a precompiled header.
