@@ -12,7 +12,7 @@ status is that of the command. The command inherits only the variables TERM, htt
 https_proxy. To set others, begin it with "env NAME=VALUE".
 
 Debian 13 has no g++ 16, so ./bazelw uses conda-forge there. For that, the system gets curl,
-this machine's trusted certificates, and any micromamba on the PATH.
+this machine's trusted certificates, and any micromamba on root's PATH.
 
   --keep=DIRECTORY  Keeps the system in this directory, and reuses its packages and build
                     outputs next time. By default, the system is deleted afterwards.

@@ -73,6 +73,7 @@ class Bundle:
 
     def _patch(self, data: bytes, place: str, lib: str) -> bytes:
         # OpenSSL would look for its configuration and modules in the environment.
+        # patchelf also leaves the text of a removed search path in the file.
         environment = bytes(self._source.parent)
         data = data.replace(environment, b"/nonexistent".ljust(len(environment), b"/"))
         if not data.startswith(b"\x7fELF"):

@@ -161,7 +161,7 @@ class LinkingTest(unittest.TestCase):
         self.assertEqual(shell("grep -rlE 'raregistry/(env|gcc)-' moved || true"), "")
 
     def test_installed_files_need_no_newer_runtime_than_in_release_1_7(self):
-        """If this fails, add the missing functions to older_libstdcxx.cc."""
+        """If this fails, add the functions to :older_libstdcxx or :program_runtime."""
         if (lib / bundle.PUBLIC).exists():
             skip.because("a conda-forge build gives applications its own runtime")
         files = f"{lib}/libraregistry*.so {lib}/../bin/*"

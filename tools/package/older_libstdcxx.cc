@@ -2,7 +2,8 @@
 // installed libraries and programs contain their own, so that they run on a
 // Debian 12 without the compiler, as earlier releases do.
 //
-// The definitions are weak, because a static libstdc++ has them too.
+// The definitions are weak, because a static libstdc++ has them too. The
+// programs also need the target :atomic_wait.
 
 #include <cxxabi.h>
 
