@@ -13,6 +13,9 @@ DECLARED = re.compile(r"^(?:using [\w:]*::(\w+)|namespace (\w+) = [\w:]+);", re.
 UNNAMED = re.compile(r"^namespace \{$.*?^\}  // namespace$", re.M | re.S)
 MAIN = re.compile(r"(^int main\(.*?)^\}$", re.M | re.S)
 NO_CODE = re.compile(r'//.*|#include.*|"[^"\n]*"')
+# A source with one of these clashes with its neighbors, and a batch that fails is
+# linted again, target by target.
+CLASHING = ("\n#define", "<linux/tcp.h>", "LLVMFuzzerTestOneInput")
 
 
 def has_unused_name(text: str) -> bool:
@@ -45,7 +48,8 @@ def batches(
     uses = collections.Counter(flag for names in targets for flag in flags[names[0]])
     found = collections.defaultdict(list)
     for names in targets:
-        apart = any(has_unused_name(texts[n]) or "\n#define" in texts[n] for n in names)
+        apart = any(has_unused_name(texts[n]) for n in names)
+        apart |= any(word in texts[n] for n in names for word in CLASHING)
         apart |= any(uses[flag] == 1 for flag in flags[names[0]])
         found[names[0] if apart else os.path.dirname(names[0])].append(names)
     return [sorted(batch, key=is_test) for batch in found.values()]
