@@ -1,0 +1,74 @@
+// Reads the input as a crl.pem, and as one list in DER. If OpenSSL reads that
+// list too, both must find the same issuer and the same revoked certificates.
+#include <openssl/err.h>
+#include <openssl/x509.h>
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "absl/strings/escaping.h"
+#include "net/tls/revocation_file.h"
+#include "net/tls/revocation_list.h"
+#include "raft/base/check.h"
+
+namespace raregistry::net {
+namespace {
+
+void CheckFile(std::string_view text) {
+  const auto file = RevocationFile::Parse(text);
+  if (file == nullptr) return;
+  CHECK(!file->lists.empty());
+  const auto lines = static_cast<size_t>(1 + std::ranges::count(text, '\n'));
+  CHECK_LE(file->unread_line, lines);
+}
+
+void CompareWithOpenSsl(const std::string& der, const RevocationList& list) {
+  const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
+  const std::shared_ptr<X509_CRL> expected(
+      d2i_X509_CRL(nullptr, &bytes, std::ssize(der)), &X509_CRL_free);
+  if (expected == nullptr) return;
+  X509_NAME* const issuer = X509_CRL_get_issuer(expected.get());
+  CHECK_EQ(X509_NAME_cmp(list.issuer(), issuer), 0);
+  if (list.has_foreign_entries()) return;
+  const std::shared_ptr<X509> certificate(X509_new(), &X509_free);
+  CHECK_EQ(X509_set_issuer_name(certificate.get(), issuer), 1);
+  const auto* entries = X509_CRL_get_REVOKED(expected.get());
+  for (int i = 0; i < sk_X509_REVOKED_num(entries); ++i) {
+    const X509_REVOKED* entry = sk_X509_REVOKED_value(entries, i);
+    const std::shared_ptr<ASN1_INTEGER> serial(
+        ASN1_INTEGER_dup(X509_REVOKED_get0_serialNumber(entry)),
+        &ASN1_INTEGER_free);
+    CHECK_EQ(X509_set_serialNumber(certificate.get(), serial.get()), 1);
+    // An entry's extensions can withdraw the revocation.
+    CHECK(list.Names(certificate.get()) ||
+          X509_REVOKED_get_ext_count(entry) > 0);
+  }
+}
+
+void CheckList(const std::string& der) {
+  const auto list = RevocationList::Parse(der);
+  const auto file = RevocationFile::Parse("-----BEGIN X509 CRL-----\n" +
+                                          absl::Base64Escape(der) +
+                                          "\n-----END X509 CRL-----\n");
+  CHECK_EQ(file == nullptr, list == nullptr);
+  if (list == nullptr) return;
+  CHECK_EQ(file->lists.at(0)->size(), list->size());
+  CHECK_EQ(file->unread_line != 0, list->has_trailing_bytes());
+  CHECK(!list->IssuerText().contains('\n'));
+  CompareWithOpenSsl(der, *list);
+}
+
+}  // namespace
+}  // namespace raregistry::net
+
+extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
+  const std::string input(data, data + size);
+  raregistry::net::CheckFile(input);
+  raregistry::net::CheckList(input);
+  ERR_clear_error();
+  return 0;
+}
