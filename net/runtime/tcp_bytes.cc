@@ -1,4 +1,5 @@
 #include <sys/epoll.h>
+#include <sys/ioctl.h>
 
 #include <algorithm>
 #include <string_view>
@@ -12,6 +13,12 @@ namespace raregistry::net {
 namespace {
 
 constexpr size_t kFirstReadBytes = 4 << 10;
+
+bool HasLongInput(const Socket& socket) {
+  int bytes = 0;
+  return ioctl(socket.descriptor(), FIONREAD, &bytes) == 0 &&
+         std::cmp_greater(bytes, kFirstReadBytes);
+}
 
 }  // namespace
 
@@ -54,22 +61,33 @@ void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
 }
 
 // Heartbeats come first. A keep-alive fits into the short first read of its
-// connection, so it does not wait for the clients that send much.
+// connection, so it does not wait for the clients that send much. The first
+// reads of thousands of uploads would still take seconds, so they have their
+// own queue. Sorting costs a system call, and begins only when a client is
+// busy.
 void TcpTransport::Impl::Read(Arena* arena) {
   for (const std::unique_ptr<ListeningPort>& listening : listening_ports_) {
     if (listening->CanAccept()) AcceptFrom(listening.get());
   }
   const size_t whole = options_.read_bytes_per_turn;
-  size_t most = options_.client_bytes_per_turn;
+  const size_t most = options_.client_bytes_per_turn;
   ReadQueue(&readable_, arena->free_size() - std::min(most, arena->free_size()),
             whole, arena);
-  most -= ReadQueue(&readable_clients_, busy_clients_.empty() ? most : most / 2,
-                    kFirstReadBytes, arena);
-  ReadQueue(&busy_clients_, most, whole, arena);
+  const size_t first = busy_clients_.empty() ? most : most / 2;
+  const bool sorts = !busy_clients_.empty() || !uploading_clients_.empty();
+  size_t taken = ReadQueue(
+      &readable_clients_, uploading_clients_.empty() ? first : first / 2,
+      kFirstReadBytes, arena, sorts ? &uploading_clients_ : nullptr);
+  if (first - taken >= kFirstReadBytes) {
+    taken +=
+        ReadQueue(&uploading_clients_, first - taken, kFirstReadBytes, arena);
+  }
+  ReadQueue(&busy_clients_, most - taken, whole, arena);
 }
 
 size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
-                                     size_t most, size_t least, Arena* arena) {
+                                     size_t most, size_t least, Arena* arena,
+                                     std::deque<ConnectionPtr>* long_inputs) {
   most = std::min(most, arena->free_size());
   size_t bytes = 0;
   // Those that become readable again wait for the next turn.
@@ -78,6 +96,11 @@ size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
     if (bytes > 0 && most - bytes < kFirstReadBytes) break;
     const ConnectionPtr connection = std::move(queue->front());
     queue->pop_front();
+    if (long_inputs != nullptr && connection->open &&
+        HasLongInput(connection->socket)) {
+      long_inputs->push_back(connection);
+      continue;
+    }
     connection->in_readable = false;
     if (!connection->open) continue;
     const size_t share = std::max((most - bytes) / left, least);
@@ -241,7 +264,8 @@ void TcpTransport::Impl::WriteTo(const ConnectionPtr& connection) {
 
 bool TcpTransport::Impl::HasMore() const {
   return !readable_.empty() || !readable_clients_.empty() ||
-         !busy_clients_.empty() || !deliveries_.empty() || !dirty_.empty() ||
+         !uploading_clients_.empty() || !busy_clients_.empty() ||
+         !deliveries_.empty() || !dirty_.empty() ||
          std::ranges::any_of(listening_ports_, [](const auto& listening) {
            return listening->CanAccept();
          });

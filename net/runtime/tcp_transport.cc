@@ -334,6 +334,7 @@ void TcpTransport::Impl::Shutdown() {
   ClosePorts(0);
   readable_.clear();
   readable_clients_.clear();
+  uploading_clients_.clear();
   busy_clients_.clear();
   dirty_.clear();
   deliveries_.clear();

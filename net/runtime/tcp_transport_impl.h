@@ -108,9 +108,11 @@ class TcpTransport::Impl : public Participant,
   void Forget(Connection* connection);
   void MarkReadable(const ConnectionPtr& connection, bool busy = false);
   // These two return the bytes read. `most` is for all of the queue together,
-  // and each connection may take `least` of it.
+  // and each connection may take `least` of it. Connections with more input
+  // than a first read takes move to `long_inputs` instead, unless that is null.
   size_t ReadQueue(std::deque<ConnectionPtr>* queue, size_t most, size_t least,
-                   Arena* arena);
+                   Arena* arena,
+                   std::deque<ConnectionPtr>* long_inputs = nullptr);
   size_t ReadFrom(const ConnectionPtr& connection, size_t most, Arena* arena);
   void OnInputEnded(const ConnectionPtr& connection);
   void WriteTo(const ConnectionPtr& connection);
@@ -136,10 +138,12 @@ class TcpTransport::Impl : public Participant,
   absl::flat_hash_map<uint64_t, ConnectionPtr> connections_;
 
   // The connections that may have input. The first has waited longest. The last
-  // two are only for `client_bytes_per_turn`; a busy client had more input than
-  // its last read took.
+  // three are only for `client_bytes_per_turn`. An uploading client waits for
+  // the first read of a long input. A busy client had more input than its last
+  // read took.
   std::deque<ConnectionPtr> readable_;
   std::deque<ConnectionPtr> readable_clients_;
+  std::deque<ConnectionPtr> uploading_clients_;
   std::deque<ConnectionPtr> busy_clients_;
   std::vector<ConnectionPtr> dirty_;  // have output to write
   std::vector<Delivery> deliveries_;

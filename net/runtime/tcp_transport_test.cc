@@ -368,6 +368,41 @@ TEST_F(TcpTransportTest, PeersAndQuietClientsAreReadBeforeAFlood) {
   loop_.RunUntil([&] { return all == 20 * 30'000 + 19; });
 }
 
+// The first reads of these uploads alone take 25 turns.
+TEST_F(TcpTransportTest, AQuietClientOvertakesUploadsThatWereNeverRead) {
+  constexpr size_t kUploads = 200;
+  constexpr size_t kUploadBytes = 20'000;
+  Recorder node;
+  TcpTransport transport(&loop_, {.client_bytes_per_turn = 64 << 10});
+  const std::string clients = *transport.Bind("127.0.0.1:0", Listener::kClient);
+  ASSERT_TRUE(transport.Start(&node).ok());
+  std::vector<std::unique_ptr<RawSocket>> uploads;
+  while (uploads.size() < kUploads) {
+    uploads.push_back(std::make_unique<RawSocket>(clients));
+    loop_.RunUntil([&] { return node.accepted_.size() == uploads.size(); });
+  }
+  RawSocket quiet(clients);
+  loop_.RunUntil([&] { return node.accepted_.size() == kUploads + 1; });
+  size_t uploaded = 0;
+  size_t renewals = 0;
+  node.on_bytes = [&](ConnectionId, std::string_view bytes) {
+    if (bytes == "renew") {
+      ++renewals;
+    } else {
+      uploaded += bytes.size();
+    }
+  };
+  for (auto& upload : uploads) upload->Write(std::string(kUploadBytes, 'u'));
+  loop_.Turn(Time());
+  for (size_t turn = 1; uploaded < kUploads * kUploadBytes; ++turn) {
+    const size_t before = uploaded;
+    quiet.Write("renew");
+    loop_.Turn(Time());
+    ASSERT_EQ(renewals, turn);
+    ASSERT_GT(uploaded, before);
+  }
+}
+
 // The rest of a message that is cut would wait behind all floods.
 TEST_F(TcpTransportTest, TheEndOfATurnsBytesCutsNoShortMessage) {
   Recorder node;
