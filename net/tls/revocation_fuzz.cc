@@ -1,7 +1,8 @@
 // Reads the input as a crl.pem, and as one list in DER. If OpenSSL reads that
-// list too, both must find the same issuer and the same revoked certificates.
+// list too, both must find the same issuer, and no plain entry may be lost.
 #include <openssl/err.h>
 #include <openssl/x509.h>
+#include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <cstddef>
@@ -26,6 +27,19 @@ void CheckFile(std::string_view text) {
   CHECK_LE(file->unread_line, lines);
 }
 
+// Whether the entry has no extension, or only a reason other than
+// removeFromCRL.
+bool PlainlyRevokes(const X509_REVOKED* entry) {
+  const int extensions = X509_REVOKED_get_ext_count(entry);
+  const std::shared_ptr<ASN1_ENUMERATED> reason(
+      static_cast<ASN1_ENUMERATED*>(
+          X509_REVOKED_get_ext_d2i(entry, NID_crl_reason, nullptr, nullptr)),
+      &ASN1_ENUMERATED_free);
+  return extensions == 0 ||
+         (extensions == 1 && reason != nullptr &&
+          ASN1_ENUMERATED_get(reason.get()) != CRL_REASON_REMOVE_FROM_CRL);
+}
+
 void CompareWithOpenSsl(const std::string& der, const RevocationList& list) {
   const auto* bytes = reinterpret_cast<const unsigned char*>(der.data());
   const std::shared_ptr<X509_CRL> expected(
@@ -33,19 +47,20 @@ void CompareWithOpenSsl(const std::string& der, const RevocationList& list) {
   if (expected == nullptr) return;
   X509_NAME* const issuer = X509_CRL_get_issuer(expected.get());
   CHECK_EQ(X509_NAME_cmp(list.issuer(), issuer), 0);
-  if (list.has_foreign_entries()) return;
   const std::shared_ptr<X509> certificate(X509_new(), &X509_free);
   CHECK_EQ(X509_set_issuer_name(certificate.get(), issuer), 1);
   const auto* entries = X509_CRL_get_REVOKED(expected.get());
-  for (int i = 0; i < sk_X509_REVOKED_num(entries); ++i) {
+  const int count = std::max(sk_X509_REVOKED_num(entries), 0);
+  CHECK_LE(list.size(), static_cast<size_t>(count));
+  for (int i = 0; i < count; ++i) {
     const X509_REVOKED* entry = sk_X509_REVOKED_value(entries, i);
+    // Another extension can assign all further entries to another CA.
+    if (!PlainlyRevokes(entry)) return;
     const std::shared_ptr<ASN1_INTEGER> serial(
         ASN1_INTEGER_dup(X509_REVOKED_get0_serialNumber(entry)),
         &ASN1_INTEGER_free);
     CHECK_EQ(X509_set_serialNumber(certificate.get(), serial.get()), 1);
-    // An entry's extensions can withdraw the revocation.
-    CHECK(list.Names(certificate.get()) ||
-          X509_REVOKED_get_ext_count(entry) > 0);
+    CHECK(list.Names(certificate.get()));
   }
 }
 
