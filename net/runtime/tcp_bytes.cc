@@ -13,11 +13,13 @@ namespace raregistry::net {
 namespace {
 
 constexpr size_t kFirstReadBytes = 4 << 10;
+// A keep-alive or an HTTP renewal is shorter than this.
+constexpr size_t kShortInputBytes = 1 << 10;
 
 bool HasLongInput(const Socket& socket) {
   int bytes = 0;
   return ioctl(socket.descriptor(), FIONREAD, &bytes) == 0 &&
-         std::cmp_greater(bytes, kFirstReadBytes);
+         std::cmp_greater(bytes, kShortInputBytes);
 }
 
 }  // namespace
@@ -60,11 +62,10 @@ void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
   (busy ? busy_clients_ : readable_clients_).push_back(connection);
 }
 
-// Heartbeats come first. A keep-alive fits into the short first read of its
-// connection, so it does not wait for the clients that send much. The first
-// reads of thousands of uploads would still take seconds, so they have their
-// own queue. Sorting costs a system call, and begins only when a client is
-// busy.
+// Heartbeats come first, and then short inputs such as a lone keep-alive. The
+// first reads of thousands of uploads can take seconds, so they have their own
+// queue. A keep-alive at the front of an upload fits into that short first
+// read, so it does not wait until the other uploads are complete.
 void TcpTransport::Impl::Read(Arena* arena) {
   for (const std::unique_ptr<ListeningPort>& listening : listening_ports_) {
     if (listening->CanAccept()) AcceptFrom(listening.get());
@@ -74,11 +75,11 @@ void TcpTransport::Impl::Read(Arena* arena) {
   ReadQueue(&readable_, arena->free_size() - std::min(most, arena->free_size()),
             whole, arena);
   const size_t first = busy_clients_.empty() ? most : most / 2;
-  const bool sorts = !busy_clients_.empty() || !uploading_clients_.empty();
-  size_t taken = ReadQueue(
-      &readable_clients_, uploading_clients_.empty() ? first : first / 2,
-      kFirstReadBytes, arena, sorts ? &uploading_clients_ : nullptr);
-  if (first - taken >= kFirstReadBytes) {
+  const size_t reserved =
+      std::min(first / 2, uploading_clients_.size() * kFirstReadBytes);
+  size_t taken = ReadQueue(&readable_clients_, first - reserved,
+                           kFirstReadBytes, arena, &uploading_clients_);
+  if (reserved > 0 || first - taken >= kFirstReadBytes) {
     taken +=
         ReadQueue(&uploading_clients_, first - taken, kFirstReadBytes, arena);
   }
@@ -90,21 +91,25 @@ size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
                                      std::deque<ConnectionPtr>* long_inputs) {
   most = std::min(most, arena->free_size());
   size_t bytes = 0;
+  // Sorting costs a system call, so it begins only after a long input.
+  bool sorts = false;
   // Those that become readable again wait for the next turn.
   for (size_t left = queue->size(); left > 0 && bytes < most; --left) {
     // A tiny read would make a quiet client count as busy.
     if (bytes > 0 && most - bytes < kFirstReadBytes) break;
     const ConnectionPtr connection = std::move(queue->front());
     queue->pop_front();
-    if (long_inputs != nullptr && connection->open &&
-        HasLongInput(connection->socket)) {
+    if (sorts && connection->open && HasLongInput(connection->socket)) {
       long_inputs->push_back(connection);
       continue;
     }
     connection->in_readable = false;
     if (!connection->open) continue;
     const size_t share = std::max((most - bytes) / left, least);
-    bytes += ReadFrom(connection, std::min(share, most - bytes), arena);
+    const size_t got =
+        ReadFrom(connection, std::min(share, most - bytes), arena);
+    sorts |= long_inputs != nullptr && got > kShortInputBytes;
+    bytes += got;
   }
   return bytes;
 }

@@ -108,8 +108,9 @@ class TcpTransport::Impl : public Participant,
   void Forget(Connection* connection);
   void MarkReadable(const ConnectionPtr& connection, bool busy = false);
   // These two return the bytes read. `most` is for all of the queue together,
-  // and each connection may take `least` of it. Connections with more input
-  // than a first read takes move to `long_inputs` instead, unless that is null.
+  // and each connection may take `least` of it. After the first long input,
+  // other connections with long inputs move to `long_inputs` unread, unless
+  // that is null.
   size_t ReadQueue(std::deque<ConnectionPtr>* queue, size_t most, size_t least,
                    Arena* arena,
                    std::deque<ConnectionPtr>* long_inputs = nullptr);

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <thread>
@@ -368,39 +369,61 @@ TEST_F(TcpTransportTest, PeersAndQuietClientsAreReadBeforeAFlood) {
   loop_.RunUntil([&] { return all == 20 * 30'000 + 19; });
 }
 
-// The first reads of these uploads alone take 25 turns.
-TEST_F(TcpTransportTest, AQuietClientOvertakesUploadsThatWereNeverRead) {
-  constexpr size_t kUploads = 200;
-  constexpr size_t kUploadBytes = 20'000;
-  Recorder node;
-  TcpTransport transport(&loop_, {.client_bytes_per_turn = 64 << 10});
-  const std::string clients = *transport.Bind("127.0.0.1:0", Listener::kClient);
-  ASSERT_TRUE(transport.Start(&node).ok());
-  std::vector<std::unique_ptr<RawSocket>> uploads;
-  while (uploads.size() < kUploads) {
-    uploads.push_back(std::make_unique<RawSocket>(clients));
-    loop_.RunUntil([&] { return node.accepted_.size() == uploads.size(); });
-  }
-  RawSocket quiet(clients);
-  loop_.RunUntil([&] { return node.accepted_.size() == kUploads + 1; });
-  size_t uploaded = 0;
-  size_t renewals = 0;
-  node.on_bytes = [&](ConnectionId, std::string_view bytes) {
-    if (bytes == "renew") {
-      ++renewals;
-    } else {
-      uploaded += bytes.size();
+// Many connections to a transport that reads 64 KiB of their input in each
+// turn.
+class TcpUploadsTest : public TcpTransportTest {
+ protected:
+  void SetUp() override {
+    TcpTransportTest::SetUp();
+    const std::string address =
+        *node_transport_.Bind("127.0.0.1:0", Listener::kClient);
+    ASSERT_TRUE(node_transport_.Start(&node_).ok());
+    node_.on_bytes = [this](ConnectionId, std::string_view bytes) {
+      for (const char byte : bytes) ++read_[byte];
+    };
+    while (clients_.size() <= kSenders) {
+      clients_.push_back(std::make_unique<RawSocket>(address));
+      loop_.RunUntil([&] { return node_.accepted_.size() == clients_.size(); });
     }
-  };
-  for (auto& upload : uploads) upload->Write(std::string(kUploadBytes, 'u'));
-  loop_.Turn(Time());
-  for (size_t turn = 1; uploaded < kUploads * kUploadBytes; ++turn) {
-    const size_t before = uploaded;
-    quiet.Write("renew");
-    loop_.Turn(Time());
-    ASSERT_EQ(renewals, turn);
-    ASSERT_GT(uploaded, before);
   }
+
+  // All other clients send `bytes`, and then the last client sends `last`.
+  // Returns how many of the others' bytes are read before the end of `last`.
+  size_t BytesReadBefore(const std::string& last, size_t bytes) {
+    read_.clear();
+    for (size_t i = 0; i < kSenders; ++i) {
+      clients_[i]->Write(std::string(bytes, 'o'));
+    }
+    clients_.back()->Write(last);
+    loop_.RunUntil([&] { return read_[last[0]] == last.size(); });
+    const size_t before = read_['o'];
+    loop_.RunUntil([&] { return read_['o'] == kSenders * bytes; });
+    return before;
+  }
+
+  static constexpr size_t kSenders = 200;
+  static constexpr size_t kPerTurn = 64 << 10;
+  Recorder node_;
+  TcpTransport node_transport_{&loop_, {.client_bytes_per_turn = kPerTurn}};
+  std::vector<std::unique_ptr<RawSocket>> clients_;
+  std::map<char, size_t> read_;
+};
+
+// The smaller uploads fit into a first read, so no client ever counts as busy.
+TEST_F(TcpUploadsTest, AQuietClientOvertakesUploadsThatWereNeverRead) {
+  EXPECT_LE(BytesReadBefore("r", 3'500), 3 * kPerTurn);
+  EXPECT_LE(BytesReadBefore("r", 20'000), 3 * kPerTurn);
+}
+
+TEST_F(TcpUploadsTest, ShortInputsDoNotStarveAnUpload) {
+  // The first long input is read at once, and the second is set aside.
+  clients_[0]->Write(std::string(2'000, 'u'));
+  clients_[1]->Write(std::string(2'000, 'u'));
+  for (size_t i = 2; i < kSenders; ++i) {
+    clients_[i]->Write(std::string(1'000, 's'));
+  }
+  loop_.RunUntil([&] { return read_['u'] == 4'000; });
+  EXPECT_LE(read_['s'], 2 * kPerTurn);
 }
 
 // The rest of a message that is cut would wait behind all floods.

@@ -29,6 +29,7 @@ constexpr raft::Duration kShortestTurn = raft::Micros(100);
 constexpr size_t kReadBytes = 64 << 10;
 // As in net/runtime/tcp_bytes.cc.
 constexpr size_t kFirstReadBytes = 4 << 10;
+constexpr size_t kShortInputBytes = 1 << 10;
 constexpr size_t kWholeReadBytes = 256 << 10;
 
 // The contents of files are not the node's memory.
@@ -230,10 +231,7 @@ class MeteredWorld::Host : public registry::Transport,
     RunDiskJobs();
     if (!HasInput() && world_->now_ < replica_->NextDeadline()) return 0;
     Read(&readable_peers_, SIZE_MAX, kWholeReadBytes);
-    size_t most = registry::kClientBytesPerTurn;
-    most -= Read(&readable_clients_, busy_clients_.empty() ? most : most / 2,
-                 kFirstReadBytes);
-    Read(&busy_clients_, most, kWholeReadBytes);
+    ReadClients();
     const auto posted = std::exchange(posted_, {});
     const int64_t before = step_began_ = account_->work();
     {
@@ -277,20 +275,38 @@ class MeteredWorld::Host : public registry::Transport,
   }
   bool HasInput() const {
     return !posted_.empty() || !readable_clients_.empty() ||
-           !busy_clients_.empty() || !readable_peers_.empty();
+           !uploading_clients_.empty() || !busy_clients_.empty() ||
+           !readable_peers_.empty();
+  }
+  void ReadClients() {
+    const size_t most = registry::kClientBytesPerTurn;
+    const size_t first = busy_clients_.empty() ? most : most / 2;
+    const size_t reserved =
+        std::min(first / 2, uploading_clients_.size() * kFirstReadBytes);
+    size_t taken = Read(&readable_clients_, first - reserved, kFirstReadBytes);
+    if (first - taken >= kFirstReadBytes) {
+      taken += Read(&uploading_clients_, first - taken, kFirstReadBytes);
+    }
+    Read(&busy_clients_, most - taken, kWholeReadBytes);
   }
   // Returns the number of bytes.
   size_t Read(std::deque<std::shared_ptr<Pipe>>* queue, size_t most,
               size_t least) {
     size_t read = 0;
+    bool sorts = false;
     for (size_t left = queue->size(); left > 0 && read < most; --left) {
       if (read > 0 && most - read < kFirstReadBytes) break;
       const std::shared_ptr<Pipe> pipe = std::move(queue->front());
       queue->pop_front();
+      if (sorts && pipe->in.size() > kShortInputBytes) {
+        uploading_clients_.push_back(pipe);
+        continue;
+      }
       const size_t share = std::max((most - read) / left, least);
       std::string bytes =
           pipe->in.Take(std::min({share, most - read, kWholeReadBytes}));
       read += bytes.size();
+      sorts |= queue == &readable_clients_ && bytes.size() > kShortInputBytes;
       if (pipe->in.size() > 0) {
         (pipe->of_client ? busy_clients_ : readable_peers_).push_back(pipe);
       }
@@ -355,6 +371,7 @@ class MeteredWorld::Host : public registry::Transport,
   ConnectionId last_id_;
   std::map<ConnectionId, std::shared_ptr<Pipe>> pipes_;
   std::deque<std::shared_ptr<Pipe>> readable_clients_;
+  std::deque<std::shared_ptr<Pipe>> uploading_clients_;
   std::deque<std::shared_ptr<Pipe>> busy_clients_;
   std::deque<std::shared_ptr<Pipe>> readable_peers_;
   std::vector<std::function<void(registry::Replica*)>> posted_;
