@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -27,17 +28,17 @@ void CheckFile(std::string_view text) {
   CHECK_LE(file->unread_line, lines);
 }
 
-// Whether the entry has no extension, or only a reason other than
-// removeFromCRL.
-bool PlainlyRevokes(const X509_REVOKED* entry) {
+// Returns nothing if the entry has an extension other than a plain reason code.
+std::optional<int> ReasonOf(const X509_REVOKED* entry) {
   const int extensions = X509_REVOKED_get_ext_count(entry);
-  const std::shared_ptr<ASN1_ENUMERATED> reason(
-      static_cast<ASN1_ENUMERATED*>(
-          X509_REVOKED_get_ext_d2i(entry, NID_crl_reason, nullptr, nullptr)),
-      &ASN1_ENUMERATED_free);
-  return extensions == 0 ||
-         (extensions == 1 && reason != nullptr &&
-          ASN1_ENUMERATED_get(reason.get()) != CRL_REASON_REMOVE_FROM_CRL);
+  if (extensions == 0) return CRL_REASON_UNSPECIFIED;
+  X509_EXTENSION* const first = X509_REVOKED_get_ext(entry, 0);
+  const ASN1_OCTET_STRING* value = X509_EXTENSION_get_data(first);
+  if (extensions > 1 || ASN1_STRING_length(value) != 3 ||
+      OBJ_obj2nid(X509_EXTENSION_get_object(first)) != NID_crl_reason) {
+    return std::nullopt;
+  }
+  return ASN1_STRING_get0_data(value)[2];
 }
 
 void CompareWithOpenSsl(const std::string& der, const RevocationList& list) {
@@ -55,7 +56,9 @@ void CompareWithOpenSsl(const std::string& der, const RevocationList& list) {
   for (int i = 0; i < count; ++i) {
     const X509_REVOKED* entry = sk_X509_REVOKED_value(entries, i);
     // Another extension can assign all further entries to another CA.
-    if (!PlainlyRevokes(entry)) return;
+    const std::optional<int> reason = ReasonOf(entry);
+    if (!reason.has_value()) return;
+    if (reason == CRL_REASON_REMOVE_FROM_CRL) continue;
     const std::shared_ptr<ASN1_INTEGER> serial(
         ASN1_INTEGER_dup(X509_REVOKED_get0_serialNumber(entry)),
         &ASN1_INTEGER_free);
