@@ -13,7 +13,7 @@ namespace raregistry::net {
 namespace {
 
 constexpr size_t kFirstReadBytes = 4 << 10;
-// A keep-alive or an HTTP renewal is shorter than this.
+// A keep-alive or an HTTP renewal is usually shorter than this.
 constexpr size_t kShortInputBytes = 1 << 10;
 
 bool HasLongInput(const Socket& socket) {
@@ -91,8 +91,8 @@ size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
                                      std::deque<ConnectionPtr>* long_inputs) {
   most = std::min(most, arena->free_size());
   size_t bytes = 0;
-  // Sorting costs a system call, so it begins only after a long input.
-  bool sorts = false;
+  // Sorting costs a system call, so short inputs alone are not sorted.
+  bool sorts = long_inputs != nullptr && !long_inputs->empty();
   // Those that become readable again wait for the next turn.
   for (size_t left = queue->size(); left > 0 && bytes < most; --left) {
     // A tiny read would make a quiet client count as busy.

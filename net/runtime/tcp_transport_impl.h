@@ -108,9 +108,9 @@ class TcpTransport::Impl : public Participant,
   void Forget(Connection* connection);
   void MarkReadable(const ConnectionPtr& connection, bool busy = false);
   // These two return the bytes read. `most` is for all of the queue together,
-  // and each connection may take `least` of it. After the first long input,
-  // other connections with long inputs move to `long_inputs` unread, unless
-  // that is null.
+  // and each connection may take `least` of it. Unless `long_inputs` is null, a
+  // connection with a long input moves there unread, if another long input
+  // precedes it in that queue or in this call.
   size_t ReadQueue(std::deque<ConnectionPtr>* queue, size_t most, size_t least,
                    Arena* arena,
                    std::deque<ConnectionPtr>* long_inputs = nullptr);

@@ -415,6 +415,16 @@ TEST_F(TcpUploadsTest, AQuietClientOvertakesUploadsThatWereNeverRead) {
   EXPECT_LE(BytesReadBefore("r", 20'000), 3 * kPerTurn);
 }
 
+TEST_F(TcpUploadsTest, ANewUploadWaitsBehindEarlierUploads) {
+  for (size_t i = 0; i < kSenders; ++i) {
+    clients_[i]->Write(std::string(3'500, 'o'));
+  }
+  loop_.RunUntil([&] { return read_['o'] > 0; });
+  clients_.back()->Write(std::string(3'500, 'n'));
+  loop_.RunUntil([&] { return read_['n'] > 0; });
+  EXPECT_GE(read_['o'], kSenders * 3'500 - kPerTurn);
+}
+
 TEST_F(TcpUploadsTest, ShortInputsDoNotStarveAnUpload) {
   // The first long input is read at once, and the second is set aside.
   clients_[0]->Write(std::string(2'000, 'u'));

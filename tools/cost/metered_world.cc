@@ -293,7 +293,7 @@ class MeteredWorld::Host : public registry::Transport,
   size_t Read(std::deque<std::shared_ptr<Pipe>>* queue, size_t most,
               size_t least) {
     size_t read = 0;
-    bool sorts = false;
+    bool sorts = queue == &readable_clients_ && !uploading_clients_.empty();
     for (size_t left = queue->size(); left > 0 && read < most; --left) {
       if (read > 0 && most - read < kFirstReadBytes) break;
       const std::shared_ptr<Pipe> pipe = std::move(queue->front());
