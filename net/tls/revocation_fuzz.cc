@@ -38,7 +38,9 @@ std::optional<int> ReasonOf(const X509_REVOKED* entry) {
       OBJ_obj2nid(X509_EXTENSION_get_object(first)) != NID_crl_reason) {
     return std::nullopt;
   }
-  return ASN1_STRING_get0_data(value)[2];
+  const unsigned char* der = ASN1_STRING_get0_data(value);
+  if (der[0] != V_ASN1_ENUMERATED || der[1] != 1) return std::nullopt;
+  return der[2];
 }
 
 void CompareWithOpenSsl(const std::string& der, const RevocationList& list) {
