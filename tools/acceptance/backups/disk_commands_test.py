@@ -201,10 +201,13 @@ class UsersTest(DiskCase):
         self.directory.chmod(0o755)
         self.program = shutil.copy(REGISTRYD, self.directory)
         try:
-            run([self.program, "--help"], **AS_SERVICE)
+            result = run([self.program, "--help"], **AS_SERVICE)
         except OSError as error:
             # CI does not have to run as root, so it allows this skip.
             skip.because(f"needs root, to run a program as another user: {error}")
+        # Root keeps conda-forge's libraries in its private home directory.
+        loads = "error while loading shared libraries" not in result.stderr
+        skip.require(loads, "libraries that another user can read")
 
     def mount(self, name):
         data = self.directory / name
