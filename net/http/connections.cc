@@ -77,11 +77,11 @@ void HttpConnections::OnTime(raft::Time now) {
   while (!deadlines_.empty() && deadlines_.begin()->first <= now) {
     Connection* connection = Find(deadlines_.begin()->second);
     SetDeadline(connection, raft::Time::Never());
-    OnDeadline(connection);
+    OnDeadline(connection, now);
   }
 }
 
-void HttpConnections::OnDeadline(Connection* connection) {
+void HttpConnections::OnDeadline(Connection* connection, raft::Time now) {
   // A long response takes as long as its reader needs. The kernel ends the
   // connection if the reader stops (TcpOptions::unacknowledged_ms_max).
   const bool sending = transport_->Unsent(connection->id) > 0;
@@ -90,6 +90,10 @@ void HttpConnections::OnDeadline(Connection* connection) {
                    : Remove(connection);
   }
   if (!std::exchange(connection->waits_for_reader, false)) {
+    // The client is not late if its input waits behind that of other clients.
+    if (transport_->HasInput(connection->id)) {
+      return SetDeadline(connection, now + kHeaderTimeout);
+    }
     return sending && !connection->reader.in_request()
                ? SetDeadline(connection, Now() + kIdleTimeout)
                : Abort(connection);

@@ -174,7 +174,7 @@ class HttpConnections {
   Connection* Find(RequestId id);
   ResponseSender Sender() const;
   void SetDeadline(Connection* connection, raft::Time at);
-  void OnDeadline(Connection* connection);
+  void OnDeadline(Connection* connection, raft::Time now);
   bool WaitsForReader(Connection* connection);
   void ReadRequests(registry::ConnectionId id);
   void AwaitRestOfRequest(Connection* connection, bool was_in_body);

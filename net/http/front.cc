@@ -63,6 +63,7 @@ TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
           // Renewals are read before uploads, and most of a turn's buffer is
           // left for the responses of the nodes.
           .client_bytes_per_turn = registry::kClientBytesPerTurn,
+          .whole_requests = true,
           .unacknowledged_ms_max = 30'000,
           .resets = false,
           .half_close = true,

@@ -15,11 +15,13 @@ namespace {
 constexpr size_t kFirstReadBytes = 4 << 10;
 // A keep-alive or an HTTP renewal is usually shorter than this.
 constexpr size_t kShortInputBytes = 1 << 10;
+// A renewal with the longest headers that the HTTP server allows is shorter.
+constexpr size_t kMediumInputBytes = 20 << 10;
 
-bool HasLongInput(const Socket& socket) {
+size_t WaitingBytes(const Socket& socket) {
   int bytes = 0;
-  return ioctl(socket.descriptor(), FIONREAD, &bytes) == 0 &&
-         std::cmp_greater(bytes, kShortInputBytes);
+  if (ioctl(socket.descriptor(), FIONREAD, &bytes) != 0) return 0;
+  return static_cast<size_t>(bytes);
 }
 
 }  // namespace
@@ -77,8 +79,8 @@ void TcpTransport::Impl::Read(Arena* arena) {
   const size_t first = busy_clients_.empty() ? most : most / 2;
   const size_t reserved =
       std::min(first / 2, uploading_clients_.size() * kFirstReadBytes);
-  size_t taken = ReadQueue(&readable_clients_, first - reserved,
-                           kFirstReadBytes, arena, &uploading_clients_);
+  size_t taken =
+      ReadQueue(&readable_clients_, first - reserved, kFirstReadBytes, arena);
   if (reserved > 0 || first - taken >= kFirstReadBytes) {
     taken +=
         ReadQueue(&uploading_clients_, first - taken, kFirstReadBytes, arena);
@@ -86,32 +88,42 @@ void TcpTransport::Impl::Read(Arena* arena) {
   ReadQueue(&busy_clients_, most - taken, whole, arena);
 }
 
+bool TcpTransport::Impl::SetAsideIfLong(const ConnectionPtr& connection) {
+  const size_t bytes = WaitingBytes(connection->socket);
+  if (bytes <= kShortInputBytes) return false;
+  const bool busy = options_.whole_requests && bytes > kMediumInputBytes;
+  (busy ? busy_clients_ : uploading_clients_).push_back(connection);
+  return true;
+}
+
 size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
-                                     size_t most, size_t least, Arena* arena,
-                                     std::deque<ConnectionPtr>* long_inputs) {
+                                     size_t most, size_t least, Arena* arena) {
   most = std::min(most, arena->free_size());
   size_t bytes = 0;
+  const bool is_new = queue == &readable_clients_;
+  const bool whole = options_.whole_requests && queue != &readable_;
   // Sorting costs a system call, so short inputs alone are not sorted.
-  bool sorts = long_inputs != nullptr && !long_inputs->empty();
+  bool sorts = is_new && (!uploading_clients_.empty() ||
+                          (whole && !busy_clients_.empty()));
   // Those that become readable again wait for the next turn.
   for (size_t left = queue->size(); left > 0 && bytes < most; --left) {
     // A tiny read would make a quiet client count as busy.
     if (bytes > 0 && most - bytes < kFirstReadBytes) break;
     const ConnectionPtr connection = std::move(queue->front());
     queue->pop_front();
-    if (sorts && connection->open && HasLongInput(connection->socket)) {
-      long_inputs->push_back(connection);
-      continue;
-    }
+    if (sorts && connection->open && SetAsideIfLong(connection)) continue;
     connection->in_readable = false;
     if (!connection->open) continue;
-    const size_t share = std::max((most - bytes) / left, least);
+    const size_t share =
+        std::min(std::max((most - bytes) / left, least), most - bytes);
     const size_t got =
-        ReadFrom(connection, std::min(share, most - bytes), arena);
-    sorts |= long_inputs != nullptr && got > kShortInputBytes;
-    bytes += got;
+        ReadFrom(connection, whole ? arena->free_size() : share, arena);
+    sorts |= is_new && got > kShortInputBytes;
+    // A short request takes about as long as 4 KiB of an upload. If it counted
+    // only with its bytes, a flood would leave uploads a tenth of the time.
+    bytes += whole && sorts ? std::max(got, kFirstReadBytes) : got;
   }
-  return bytes;
+  return std::min(bytes, most);
 }
 
 size_t TcpTransport::Impl::ReadFrom(const ConnectionPtr& connection,
@@ -123,6 +135,7 @@ size_t TcpTransport::Impl::ReadFrom(const ConnectionPtr& connection,
   if (got.result != Transfer::Result::kMoved) return 0;
   ++counters_.reads;
   counters_.bytes_in += got.size;
+  connection->undelivered = true;
   Tell({.kind = Delivery::Kind::kBytes,
         .connection = connection,
         .bytes = arena->Keep(got.size)});
@@ -132,6 +145,12 @@ size_t TcpTransport::Impl::ReadFrom(const ConnectionPtr& connection,
     MarkReadable(connection, /*busy=*/got.size == room);
   }
   return got.size;
+}
+
+bool TcpTransport::Impl::HasInput(ConnectionId id) const {
+  const auto found = connections_.find(id.value());
+  return found != connections_.end() &&
+         (found->second->in_readable || found->second->undelivered);
 }
 
 // Every later event of a half-closed connection reads its end again.
@@ -177,6 +196,7 @@ void TcpTransport::Impl::DeliverOne(const Delivery& delivery) {
     case Delivery::Kind::kOpened:
       return handler_->OnOpened(id);
     case Delivery::Kind::kBytes:
+      delivery.connection->undelivered = false;
       return handler_->OnBytes(id, delivery.bytes);
     case Delivery::Kind::kClosed:
       Forget(delivery.connection.get());

@@ -57,7 +57,8 @@ struct Connection {
   // The trust settings changed during the handshake, so check it again after.
   bool judge_on_entry = false;
   bool in_readable = false;
-  bool ends = false;  // reading continues until the end of the stream
+  bool undelivered = false;  // this turn has read bytes for the handler
+  bool ends = false;         // reading continues until the end of the stream
   bool in_dirty = false;
   bool waits_to_write = false;
   raft::Time retry_write_at;  // even without an event; see Impl::Send

@@ -429,6 +429,9 @@ ListenerFigures TcpTransport::FiguresOf(Listener listener) const {
 size_t TcpTransport::Unsent(ConnectionId connection) const {
   return impl_->Unsent(connection);
 }
+bool TcpTransport::HasInput(ConnectionId connection) const {
+  return impl_->HasInput(connection);
+}
 const TcpCounters& TcpTransport::counters() const { return impl_->counters(); }
 
 }  // namespace raregistry::net

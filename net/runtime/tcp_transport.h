@@ -36,6 +36,10 @@ struct TcpOptions {
   // The same for all connections of the client listener together, which are
   // then read after the others. 0: no limit.
   size_t client_bytes_per_turn = 0;
+  // Set this if clients send one request at a time, so that a part of their
+  // input is of no use. `client_bytes_per_turn` then never cuts an input, and
+  // the last read of each queue can exceed it.
+  bool whole_requests = false;
   // A connection whose sent bytes stay unacknowledged for so long is given up
   // (TCP_USER_TIMEOUT; left alone, Linux goes on for a quarter of an hour). A
   // dialled peer connection only sends: a path that silently swallows is
@@ -150,6 +154,8 @@ class TcpTransport : public registry::Transport {
       registry::Listener listener) const;  // O(connections)
   // Bytes of Send that the kernel has not taken yet.
   size_t Unsent(registry::ConnectionId connection) const;
+  // Whether input may have arrived that the handler has not received yet.
+  bool HasInput(registry::ConnectionId connection) const;
 
  private:
   class Impl;

@@ -76,6 +76,7 @@ class TcpTransport::Impl : public Participant,
   const TcpCounters& counters() const { return counters_; }
   ListenerFigures FiguresOf(registry::Listener listener) const;
   size_t Unsent(registry::ConnectionId id) const;
+  bool HasInput(registry::ConnectionId id) const;
 
  private:
   absl::Status OpenPorts(size_t first);
@@ -107,13 +108,14 @@ class TcpTransport::Impl : public Participant,
              Delivery::Kind how = Delivery::Kind::kClosed);
   void Forget(Connection* connection);
   void MarkReadable(const ConnectionPtr& connection, bool busy = false);
-  // These two return the bytes read. `most` is for all of the queue together,
-  // and each connection may take `least` of it. Unless `long_inputs` is null, a
-  // connection with a long input moves there unread, if another long input
-  // precedes it in that queue or in this call.
+  // Returns the part of `most` that the queue has used. Each connection may
+  // take `least` of it. A long input leaves `readable_clients_` unread, if
+  // another long input waits or was read in this call.
   size_t ReadQueue(std::deque<ConnectionPtr>* queue, size_t most, size_t least,
-                   Arena* arena,
-                   std::deque<ConnectionPtr>* long_inputs = nullptr);
+                   Arena* arena);
+  // Returns whether the connection has moved to a queue for long inputs.
+  bool SetAsideIfLong(const ConnectionPtr& connection);
+  // Returns the bytes read.
   size_t ReadFrom(const ConnectionPtr& connection, size_t most, Arena* arena);
   void OnInputEnded(const ConnectionPtr& connection);
   void WriteTo(const ConnectionPtr& connection);
@@ -141,7 +143,7 @@ class TcpTransport::Impl : public Participant,
   // The connections that may have input. The first has waited longest. The last
   // three are only for `client_bytes_per_turn`. An uploading client waits for
   // the first read of a long input. A busy client had more input than its last
-  // read took.
+  // read took. With `whole_requests`, the longest inputs are busy at once.
   std::deque<ConnectionPtr> readable_;
   std::deque<ConnectionPtr> readable_clients_;
   std::deque<ConnectionPtr> uploading_clients_;
