@@ -18,6 +18,8 @@ constexpr raft::Duration kHeaderTimeout = raft::Millis(10'000);
 constexpr raft::Duration kBodyTimeout = raft::Millis(30'000);
 // Longer than load balancers keep an idle connection.
 constexpr raft::Duration kIdleTimeout = raft::Millis(75'000);
+// Without this limit, a client could keep its place by sending without pause.
+constexpr uint8_t kPostponementsMax = 6;
 // How long a closing connection waits for the client to close its side.
 constexpr raft::Duration kLinger = raft::Millis(2'000);
 // A client with this much unread output gets no more until it has read it.
@@ -32,11 +34,6 @@ constexpr size_t kSmallOutputBytes = 4 << 10;
 constexpr raft::Duration kRefreshOutputsEvery = raft::Millis(1);
 
 }  // namespace
-
-uint64_t PayerOf(std::string_view account, std::string_view address) {
-  const std::hash<std::string_view> hash;
-  return account.empty() ? hash(address) : ~hash(account);
-}
 
 HttpConnections::HttpConnections(TcpTransport* transport, Handler* handler,
                                  HttpMeter* meter, std::string node,
@@ -81,19 +78,28 @@ void HttpConnections::OnTime(raft::Time now) {
   }
 }
 
+// A client is not late if its input waits behind that of other clients.
+bool HttpConnections::PostponeIfUnread(Connection* connection, raft::Time to) {
+  if (connection->postponements == kPostponementsMax ||
+      !transport_->HasInput(connection->id)) {
+    return false;
+  }
+  ++connection->postponements;
+  SetDeadline(connection, to);
+  return true;
+}
+
 void HttpConnections::OnDeadline(Connection* connection, raft::Time now) {
   // A long response takes as long as its reader needs. The kernel ends the
   // connection if the reader stops (TcpOptions::unacknowledged_ms_max).
   const bool sending = transport_->Unsent(connection->id) > 0;
   if (connection->state == State::kClosing) {
-    return sending ? SetDeadline(connection, Now() + kLinger)
-                   : Remove(connection);
+    if (sending) return SetDeadline(connection, Now() + kLinger);
+    if (!PostponeIfUnread(connection, now + kLinger)) Remove(connection);
+    return;
   }
   if (!std::exchange(connection->waits_for_reader, false)) {
-    // The client is not late if its input waits behind that of other clients.
-    if (transport_->HasInput(connection->id)) {
-      return SetDeadline(connection, now + kHeaderTimeout);
-    }
+    if (PostponeIfUnread(connection, now + kHeaderTimeout)) return;
     return sending && !connection->reader.in_request()
                ? SetDeadline(connection, Now() + kIdleTimeout)
                : Abort(connection);
@@ -131,8 +137,12 @@ void HttpConnections::OnAccepted(ConnectionId id) {
   places_.Take(id, connection.who.host);
   places_.Idle(id, Now());
   if (!places_.full()) return;
-  const std::optional<ConnectionId> leaves = places_.ChooseConnectionToClose();
-  if (leaves.has_value() && *leaves != id) Abort(Find(*leaves));
+  while (const auto leaves = places_.ChooseConnectionToClose()) {
+    if (*leaves == id) return;
+    Connection* idle = Find(*leaves);
+    if (idle->input_ended || !transport_->HasInput(*leaves)) return Abort(idle);
+    places_.Busy(*leaves);  // Its request has not been read yet.
+  }
 }
 
 void HttpConnections::OnBytes(ConnectionId id, std::string_view bytes) {
@@ -230,6 +240,7 @@ void HttpConnections::Serve(Connection* connection,
   connection->http_1_0 = received.http_1_0;
   connection->claim.kind = MemoryClaim::Kind::kExempt;
   connection->claimed_early = false;
+  connection->postponements = 0;
   unfinished_.emplace(request, connection->id);
   SetDeadline(connection, raft::Time::Never());
   if (!input_ended) places_.Busy(connection->id);
@@ -484,24 +495,6 @@ void HttpConnections::Shed(ConnectionId newcomer) {
     Abort(Find(ConnectionId(*idle)));
   }
   shedding_ = false;
-}
-
-HttpResponse HttpConnections::RefusalFor(const Connection& connection,
-                                         std::string_view why) const {
-  if (connection.claim.kind == MemoryClaim::Kind::kEventSource &&
-      connection.state == State::kServing) {
-    // A browser would not come back after any other status.
-    HttpResponse stream = registry::BeginEventStream(connection.request).first;
-    stream.body.append(": ").append(why).append("\n\n");
-    return stream;
-  }
-  if (connection.result_bytes <= memory_.limit() / 2) {
-    return connection.claim.Refusal(why);
-  }
-  return registry::Refusal(
-      413,
-      "the response does not fit into this node's memory; narrow the list with "
-      "prefix=PREFIX, or read it in pages");
 }
 
 void HttpConnections::Revoke(Connection* connection, std::string_view why) {

@@ -20,6 +20,7 @@
 #include "net/http/connection_slots.h"
 #include "net/http/encode.h"
 #include "net/http/http_meter.h"
+#include "net/http/memory_payer.h"
 #include "net/http/request.h"
 #include "net/runtime/tcp_transport.h"
 #include "raft/base/types.h"
@@ -30,10 +31,6 @@
 #include "registry/http_api/response.h"
 
 namespace raregistry::net {
-
-// The client that pays for a request's memory. `account` is empty if the client
-// has not proved that it has one.
-uint64_t PayerOf(std::string_view account, std::string_view address);
 
 class HttpConnections {
  public:
@@ -148,6 +145,7 @@ class HttpConnections {
     raft::Time deadline = raft::Time::Never();
     bool waits_for_reader = false;  // checked again at the deadline
     bool input_ended = false;
+    uint8_t postponements = 0;  // of the deadline, since the last request
     // These describe the current request.
     RequestId request;
     HttpMeter::Request metered;
@@ -174,6 +172,7 @@ class HttpConnections {
   Connection* Find(RequestId id);
   ResponseSender Sender() const;
   void SetDeadline(Connection* connection, raft::Time at);
+  bool PostponeIfUnread(Connection* connection, raft::Time to);
   void OnDeadline(Connection* connection, raft::Time now);
   bool WaitsForReader(Connection* connection);
   void ReadRequests(registry::ConnectionId id);
@@ -189,7 +188,10 @@ class HttpConnections {
   std::optional<uint64_t> ChooseVictim(registry::ConnectionId newcomer);
   void Shed(registry::ConnectionId newcomer);
   registry::HttpResponse RefusalFor(const Connection& connection,
-                                    std::string_view why) const;
+                                    std::string_view why) const {
+    return MemoryRefusal(UseOf(connection), connection.state == State::kServing,
+                         connection.request, memory_.limit(), why);
+  }
   void CountRefusal(Connection* connection, std::string_view why) {
     ++refusals_;
     meter_->OnMemoryRefusal(connection->who.host, &connection->metered, why);

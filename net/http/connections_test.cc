@@ -28,18 +28,43 @@ struct HttpTestClients : TurnHandler {
   std::vector<ConnectionId> closed;
 };
 
-// A server that reads one upload in each turn. All deadlines expire in the turn
-// of its first read.
+// A server that reads about one upload in each turn.
 class HttpConnectionsTest : public testing::Test,
                             public TurnHandler,
                             public HttpConnections::Handler {
  protected:
   using RequestId = HttpConnections::RequestId;
 
+  static constexpr size_t kPlaces = 20;
+
+  void SetUp() override {
+    const auto address =
+        transport_.Bind("127.0.0.1:0", registry::Listener::kClient);
+    ASSERT_TRUE(address.ok());
+    address_ = *address;
+    ASSERT_TRUE(transport_.Start(this).ok());
+    ASSERT_TRUE(dialer_.Start(&clients_).ok());
+  }
+  ConnectionId Dial() {
+    const size_t count = accepted_ + 1;
+    const ConnectionId id = dialer_.Connect(address_);
+    loop_.RunUntil(
+        [&] { return clients_.opened == count && accepted_ == count; });
+    return id;
+  }
+  void Upload(ConnectionId id) {
+    dialer_.Send(id, absl::StrCat("PUT / HTTP/1.1\r\nHost: n1\r\n",
+                                  "Content-Length: 30000\r\n\r\n",
+                                  std::string(30'000, 'u')));
+  }
+
   void OnTime(raft::Time now) override {
-    const bool jumps =
-        transport_.counters().reads > 0 && !std::exchange(jumped_, true);
-    connections_.OnTime(jumps ? now + raft::Millis(60'000) : now);
+    const uint64_t reads = transport_.counters().reads;
+    if (std::exchange(reads_, reads) < reads && jumps_ > 0) {
+      --jumps_;
+      now = connections_.NextDeadline() + raft::Millis(9'000);
+    }
+    connections_.OnTime(now);
   }
   void OnAccepted(ConnectionId id, registry::Listener) override {
     ++accepted_;
@@ -74,34 +99,47 @@ class HttpConnectionsTest : public testing::Test,
                            .half_close = true}};
   HttpMeter meter_;
   FrontIds ids_;
-  HttpConnections connections_{&transport_, this, &meter_, "n1", &ids_, 100};
-  bool jumped_ = false;
+  HttpConnections connections_{&transport_, this,  &meter_,
+                               "n1",        &ids_, kPlaces};
+  HttpTestClients clients_;
+  TcpTransport dialer_{&loop_};
+  std::string address_;
+  size_t jumps_ = 0;  // how many more turns with a read find a deadline expired
+  uint64_t reads_ = 0;
   size_t accepted_ = 0;
   size_t requests_ = 0;
 };
 
-TEST_F(HttpConnectionsTest, OnlyAClientThatHasSentNothingIsLate) {
-  const auto address =
-      transport_.Bind("127.0.0.1:0", registry::Listener::kClient);
-  ASSERT_TRUE(address.ok());
-  ASSERT_TRUE(transport_.Start(this).ok());
-  HttpTestClients clients;
-  TcpTransport dialer(&loop_);
-  ASSERT_TRUE(dialer.Start(&clients).ok());
-  const ConnectionId silent = dialer.Connect(*address);
-  const std::vector uploads = {dialer.Connect(*address),
-                               dialer.Connect(*address)};
-  loop_.RunUntil([&] { return clients.opened == 3 && accepted_ == 3; });
+TEST_F(HttpConnectionsTest, ARequestThatWaitsForTheServerIsNotLate) {
+  const ConnectionId silent = Dial();
+  for (const ConnectionId id : {Dial(), Dial(), Dial()}) Upload(id);
+  jumps_ = 1;
+  loop_.RunUntil([&] { return requests_ + clients_.closed.size() >= 4; });
+  EXPECT_EQ(requests_, 3u);
+  EXPECT_EQ(clients_.closed, std::vector{silent});
+}
 
-  for (const ConnectionId id : uploads) {
-    dialer.Send(id, absl::StrCat("PUT / HTTP/1.1\r\nHost: n1\r\n",
-                                 "Content-Length: 30000\r\n\r\n",
-                                 std::string(30'000, 'u')));
+TEST_F(HttpConnectionsTest, AClientCannotPostponeItsDeadlineForever) {
+  const ConnectionId id = Dial();
+  jumps_ = 20;
+  while (jumps_ > 0 && clients_.closed.empty()) {
+    const size_t before = jumps_;
+    dialer_.Send(id, "\r\n");
+    loop_.RunUntil([&] { return jumps_ < before || !clients_.closed.empty(); });
   }
-  loop_.RunUntil(
-      [&] { return requests_ + clients.closed.size() >= accepted_; });
-  EXPECT_EQ(requests_, uploads.size());
-  EXPECT_EQ(clients.closed, std::vector{silent});
+  EXPECT_EQ(clients_.closed, std::vector{id});
+  EXPECT_LT(jumps_, 19u);
+}
+
+TEST_F(HttpConnectionsTest, ANewcomerDoesNotDisplaceAnUnreadRequest) {
+  std::vector<ConnectionId> uploads(kPlaces - 1);
+  for (ConnectionId& id : uploads) id = Dial();
+  const ConnectionId idle = Dial();
+  for (const ConnectionId id : uploads) Upload(id);
+  loop_.RunUntil([&] { return requests_ > 0; });
+  Dial();
+  loop_.RunUntil([&] { return requests_ + clients_.closed.size() >= kPlaces; });
+  EXPECT_EQ(clients_.closed, std::vector{idle});
 }
 
 }  // namespace

@@ -101,6 +101,19 @@ TEST_F(TcpRequestsTest, ARenewalOvertakesUploadsWhateverItsHeaders) {
   }
 }
 
+TEST_F(TcpRequestsTest, ARenewalOvertakesUploadsThatFillAWholeTurn) {
+  EXPECT_LE(BytesReadBefore("r", kPerTurn - 3'000), 3 * kPerTurn);
+}
+
+// On a real network, the first packets of an upload arrive before the rest.
+TEST_F(TcpRequestsTest, ARenewalOvertakesUploadsThatBeganSmall) {
+  for (size_t i = 0; i < kSenders; ++i) {
+    clients_[i]->Write(std::string(2'000, 'b'));
+  }
+  loop_.RunUntil([&] { return read_['b'] > 0; });
+  EXPECT_LE(BytesReadBefore(std::string(1'500, 'r'), 30'000), 3 * kPerTurn);
+}
+
 // The first bytes would start the server's time limit for the rest.
 TEST_F(TcpRequestsTest, NoRequestIsCut) {
   for (const size_t size : {6'000u, 30'000u}) {

@@ -15,8 +15,8 @@ namespace {
 constexpr size_t kFirstReadBytes = 4 << 10;
 // A keep-alive or an HTTP renewal is usually shorter than this.
 constexpr size_t kShortInputBytes = 1 << 10;
-// A renewal with the longest headers that the HTTP server allows is shorter.
-constexpr size_t kMediumInputBytes = 20 << 10;
+// The longest renewal that the HTTP server allows is shorter, even with TLS.
+constexpr size_t kMediumInputBytes = 24 << 10;
 
 size_t WaitingBytes(const Socket& socket) {
   int bytes = 0;
@@ -67,7 +67,8 @@ void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
 // Heartbeats come first, and then short inputs such as a lone keep-alive. The
 // first reads of thousands of uploads can take seconds, so they have their own
 // queue. A keep-alive at the front of an upload fits into that short first
-// read, so it does not wait until the other uploads are complete.
+// read, so it does not wait until the other uploads are complete. With
+// `whole_requests`, the second queue instead holds the inputs of medium size.
 void TcpTransport::Impl::Read(Arena* arena) {
   for (const std::unique_ptr<ListeningPort>& listening : listening_ports_) {
     if (listening->CanAccept()) AcceptFrom(listening.get());
@@ -88,12 +89,13 @@ void TcpTransport::Impl::Read(Arena* arena) {
   ReadQueue(&busy_clients_, most - taken, whole, arena);
 }
 
-bool TcpTransport::Impl::SetAsideIfLong(const ConnectionPtr& connection) {
-  const size_t bytes = WaitingBytes(connection->socket);
-  if (bytes <= kShortInputBytes) return false;
-  const bool busy = options_.whole_requests && bytes > kMediumInputBytes;
-  (busy ? busy_clients_ : uploading_clients_).push_back(connection);
-  return true;
+std::deque<ConnectionPtr>* TcpTransport::Impl::QueueForInput(
+    const Connection& connection) {
+  const size_t bytes = WaitingBytes(connection.socket);
+  if (bytes <= kShortInputBytes) return &readable_clients_;
+  return options_.whole_requests && bytes > kMediumInputBytes
+             ? &busy_clients_
+             : &uploading_clients_;
 }
 
 size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
@@ -102,26 +104,40 @@ size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
   size_t bytes = 0;
   const bool is_new = queue == &readable_clients_;
   const bool whole = options_.whole_requests && queue != &readable_;
-  // Sorting costs a system call, so short inputs alone are not sorted.
-  bool sorts = is_new && (!uploading_clients_.empty() ||
-                          (whole && !busy_clients_.empty()));
+  // Sorting costs a system call, so short inputs alone are not sorted. A medium
+  // input is sorted again, because it may have been the start of an upload.
+  bool sorts =
+      is_new ? !uploading_clients_.empty() || (whole && !busy_clients_.empty())
+             : whole && queue == &uploading_clients_;
   // Those that become readable again wait for the next turn.
   for (size_t left = queue->size(); left > 0 && bytes < most; --left) {
     // A tiny read would make a quiet client count as busy.
     if (bytes > 0 && most - bytes < kFirstReadBytes) break;
+    if (arena->free_size() == 0) break;
     const ConnectionPtr connection = std::move(queue->front());
     queue->pop_front();
-    if (sorts && connection->open && SetAsideIfLong(connection)) continue;
+    auto* const proper =
+        sorts && connection->open ? QueueForInput(*connection) : queue;
+    if (proper != queue) {
+      proper->push_back(connection);
+      continue;
+    }
     connection->in_readable = false;
     if (!connection->open) continue;
     const size_t share =
         std::min(std::max((most - bytes) / left, least), most - bytes);
-    const size_t got =
+    size_t cost =
         ReadFrom(connection, whole ? arena->free_size() : share, arena);
-    sorts |= is_new && got > kShortInputBytes;
-    // A short request takes about as long as 4 KiB of an upload. If it counted
-    // only with its bytes, a flood would leave uploads a tenth of the time.
-    bytes += whole && sorts ? std::max(got, kFirstReadBytes) : got;
+    if (sorts) {
+      // A short request takes about as long as 4 KiB of an upload. If only its
+      // bytes counted, a flood would leave uploads a tenth of the time.
+      if (whole) cost = std::max(cost, kFirstReadBytes);
+    } else if (is_new && cost > kShortInputBytes) {
+      sorts = true;
+      // One large request must not end the turn before the others are sorted.
+      if (whole) cost = 0;
+    }
+    bytes += cost;
   }
   return std::min(bytes, most);
 }

@@ -37,8 +37,8 @@ struct TcpOptions {
   // then read after the others. 0: no limit.
   size_t client_bytes_per_turn = 0;
   // Set this if clients send one request at a time, so that a part of their
-  // input is of no use. `client_bytes_per_turn` then never cuts an input, and
-  // the last read of each queue can exceed it.
+  // input is of no use. `client_bytes_per_turn` then shortens no read, so a
+  // turn can exceed it by up to four reads.
   bool whole_requests = false;
   // A connection whose sent bytes stay unacknowledged for so long is given up
   // (TCP_USER_TIMEOUT; left alone, Linux goes on for a quarter of an hour). A

@@ -113,8 +113,8 @@ class TcpTransport::Impl : public Participant,
   // another long input waits or was read in this call.
   size_t ReadQueue(std::deque<ConnectionPtr>* queue, size_t most, size_t least,
                    Arena* arena);
-  // Returns whether the connection has moved to a queue for long inputs.
-  bool SetAsideIfLong(const ConnectionPtr& connection);
+  // Chooses among the clients' queues by the size of the unread input.
+  std::deque<ConnectionPtr>* QueueForInput(const Connection& connection);
   // Returns the bytes read.
   size_t ReadFrom(const ConnectionPtr& connection, size_t most, Arena* arena);
   void OnInputEnded(const ConnectionPtr& connection);
@@ -143,7 +143,7 @@ class TcpTransport::Impl : public Participant,
   // The connections that may have input. The first has waited longest. The last
   // three are only for `client_bytes_per_turn`. An uploading client waits for
   // the first read of a long input. A busy client had more input than its last
-  // read took. With `whole_requests`, the longest inputs are busy at once.
+  // read took. With `whole_requests`, large inputs go straight to the last one.
   std::deque<ConnectionPtr> readable_;
   std::deque<ConnectionPtr> readable_clients_;
   std::deque<ConnectionPtr> uploading_clients_;
