@@ -20,6 +20,7 @@ constexpr raft::Duration kBodyTimeout = raft::Millis(30'000);
 constexpr raft::Duration kIdleTimeout = raft::Millis(75'000);
 // Without this limit, a client could keep its place by sending without pause.
 constexpr uint8_t kPostponementsMax = 6;
+constexpr int kSparedMax = 16;  // for each new connection, to bound its cost
 // How long a closing connection waits for the client to close its side.
 constexpr raft::Duration kLinger = raft::Millis(2'000);
 // A client with this much unread output gets no more until it has read it.
@@ -135,14 +136,16 @@ void HttpConnections::OnAccepted(ConnectionId id) {
   SetDeadline(&connection, Now() + kHeaderTimeout);
   Charge(&connection);
   places_.Take(id, connection.who.host);
+  // Connections with unread input have just been active, so they close last.
+  for (int i = 0; i < kSparedMax && places_.full(); ++i) {
+    const auto oldest = places_.ChooseConnectionToClose();
+    if (!oldest.has_value() || !transport_->HasInput(*oldest)) break;
+    places_.Idle(*oldest, Now());
+  }
   places_.Idle(id, Now());
   if (!places_.full()) return;
-  while (const auto leaves = places_.ChooseConnectionToClose()) {
-    if (*leaves == id) return;
-    Connection* idle = Find(*leaves);
-    if (idle->input_ended || !transport_->HasInput(*leaves)) return Abort(idle);
-    places_.Busy(*leaves);  // Its request has not been read yet.
-  }
+  const std::optional<ConnectionId> leaves = places_.ChooseConnectionToClose();
+  if (leaves.has_value() && *leaves != id) Abort(Find(*leaves));
 }
 
 void HttpConnections::OnBytes(ConnectionId id, std::string_view bytes) {

@@ -35,7 +35,7 @@ class HttpConnectionsTest : public testing::Test,
  protected:
   using RequestId = HttpConnections::RequestId;
 
-  static constexpr size_t kPlaces = 20;
+  static constexpr size_t kPlaces = 12;
 
   void SetUp() override {
     const auto address =

@@ -300,7 +300,8 @@ bool RequestReader::is_head() const {
 }
 
 bool RequestReader::in_request() const {
-  return !bytes_.empty() || parser_->beast.got_some();
+  // Otherwise, each half of an empty line would restart the header's timeout.
+  return (!bytes_.empty() && bytes_ != "\r") || parser_->beast.got_some();
 }
 
 bool RequestReader::in_body() const { return parser_->beast.is_header_done(); }

@@ -45,6 +45,16 @@ TEST(RequestReaderTest, TakesPiecesAndSeveralAtOnce) {
   }
 }
 
+TEST(RequestReaderTest, HalfOfAnEmptyLineBeginsNoRequest) {
+  RequestReader reader;
+  for (const char* half : {"\r", "\n", "\r"}) {
+    reader.Feed(half);
+    EXPECT_FALSE(reader.in_request());
+  }
+  reader.Feed("G");
+  EXPECT_TRUE(reader.in_request());
+}
+
 TEST(RequestReaderTest, TakesAChunkedBodyByteByByte) {
   const std::string_view bytes =
       "PUT /v1/names/s/k HTTP/1.1\r\nHost: a\r\n"
