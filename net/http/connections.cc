@@ -19,7 +19,7 @@ constexpr raft::Duration kBodyTimeout = raft::Millis(30'000);
 // Longer than load balancers keep an idle connection.
 constexpr raft::Duration kIdleTimeout = raft::Millis(75'000);
 // Without this limit, a client could keep its place by sending without pause.
-constexpr uint8_t kPostponementsMax = 6;
+constexpr uint8_t kPostponementsMax = 60;  // of one second each
 constexpr int kSparedMax = 16;  // for each new connection, to bound its cost
 // How long a closing connection waits for the client to close its side.
 constexpr raft::Duration kLinger = raft::Millis(2'000);
@@ -80,13 +80,13 @@ void HttpConnections::OnTime(raft::Time now) {
 }
 
 // A client is not late if its input waits behind that of other clients.
-bool HttpConnections::PostponeIfUnread(Connection* connection, raft::Time to) {
+bool HttpConnections::PostponeIfUnread(Connection* connection, raft::Time now) {
   if (connection->postponements == kPostponementsMax ||
       !transport_->HasInput(connection->id)) {
     return false;
   }
   ++connection->postponements;
-  SetDeadline(connection, to);
+  SetDeadline(connection, now + raft::Millis(1'000));
   return true;
 }
 
@@ -96,11 +96,11 @@ void HttpConnections::OnDeadline(Connection* connection, raft::Time now) {
   const bool sending = transport_->Unsent(connection->id) > 0;
   if (connection->state == State::kClosing) {
     if (sending) return SetDeadline(connection, Now() + kLinger);
-    if (!PostponeIfUnread(connection, now + kLinger)) Remove(connection);
+    if (!PostponeIfUnread(connection, now)) Remove(connection);
     return;
   }
   if (!std::exchange(connection->waits_for_reader, false)) {
-    if (PostponeIfUnread(connection, now + kHeaderTimeout)) return;
+    if (PostponeIfUnread(connection, now)) return;
     return sending && !connection->reader.in_request()
                ? SetDeadline(connection, Now() + kIdleTimeout)
                : Abort(connection);

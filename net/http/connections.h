@@ -172,7 +172,7 @@ class HttpConnections {
   Connection* Find(RequestId id);
   ResponseSender Sender() const;
   void SetDeadline(Connection* connection, raft::Time at);
-  bool PostponeIfUnread(Connection* connection, raft::Time to);
+  bool PostponeIfUnread(Connection* connection, raft::Time now);
   void OnDeadline(Connection* connection, raft::Time now);
   bool WaitsForReader(Connection* connection);
   void ReadRequests(registry::ConnectionId id);

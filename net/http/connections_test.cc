@@ -28,7 +28,7 @@ struct HttpTestClients : TurnHandler {
   std::vector<ConnectionId> closed;
 };
 
-// A server that reads about one upload in each turn.
+// A server that begins to read one or two uploads in each turn.
 class HttpConnectionsTest : public testing::Test,
                             public TurnHandler,
                             public HttpConnections::Handler {
@@ -95,7 +95,7 @@ class HttpConnectionsTest : public testing::Test,
   EventLoop loop_;
   TcpTransport transport_{&loop_,
                           {.client_bytes_per_turn = 8 << 10,
-                           .whole_requests = true,
+                           .single_requests = true,
                            .half_close = true}};
   HttpMeter meter_;
   FrontIds ids_;
@@ -121,14 +121,14 @@ TEST_F(HttpConnectionsTest, ARequestThatWaitsForTheServerIsNotLate) {
 
 TEST_F(HttpConnectionsTest, AClientCannotPostponeItsDeadlineForever) {
   const ConnectionId id = Dial();
-  jumps_ = 20;
+  jumps_ = 100;
   while (jumps_ > 0 && clients_.closed.empty()) {
     const size_t before = jumps_;
     dialer_.Send(id, "\r\n");
     loop_.RunUntil([&] { return jumps_ < before || !clients_.closed.empty(); });
   }
   EXPECT_EQ(clients_.closed, std::vector{id});
-  EXPECT_LT(jumps_, 19u);
+  EXPECT_LT(jumps_, 99u);
 }
 
 TEST_F(HttpConnectionsTest, ANewcomerDoesNotDisplaceAnUnreadRequest) {

@@ -60,10 +60,10 @@ struct ActorCall {
 TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
   return {.accepted_clients_max = options.connections_max + kPlacesForHealth,
           .descriptor_max = options.descriptor_max,
-          // Renewals are read before uploads, and much of a turn's buffer is
+          // Renewals are read before uploads, and most of a turn's buffer is
           // left for the responses of the nodes.
           .client_bytes_per_turn = registry::kClientBytesPerTurn,
-          .whole_requests = true,
+          .single_requests = true,
           .unacknowledged_ms_max = 30'000,
           .resets = false,
           .half_close = true,

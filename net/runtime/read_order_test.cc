@@ -20,9 +20,9 @@ using transport_testing::Recorder;
 // turn.
 class TcpUploadsTest : public testing::Test {
  protected:
-  explicit TcpUploadsTest(bool whole_requests = false)
+  explicit TcpUploadsTest(bool single_requests = false)
       : node_transport_(&loop_, {.client_bytes_per_turn = kPerTurn,
-                                 .whole_requests = whole_requests}) {}
+                                 .single_requests = single_requests}) {}
 
   void SetUp() override {
     const std::string address =
@@ -90,43 +90,22 @@ TEST_F(TcpUploadsTest, ShortInputsDoNotStarveAnUpload) {
 // The same with the options of the HTTP server.
 class TcpRequestsTest : public TcpUploadsTest {
  protected:
-  TcpRequestsTest() : TcpUploadsTest(/*whole_requests=*/true) {}
+  TcpRequestsTest() : TcpUploadsTest(/*single_requests=*/true) {}
 };
 
-TEST_F(TcpRequestsTest, ARenewalOvertakesUploadsWhateverItsHeaders) {
-  EXPECT_LE(BytesReadBefore("r", 3'500), 3 * kPerTurn);
-  for (const size_t bytes : {1u, 1'500u, 6'000u, 17'000u}) {
-    EXPECT_LE(BytesReadBefore(std::string(bytes, 'r'), 30'000), 3 * kPerTurn)
+TEST_F(TcpRequestsTest, ARenewalWithLongHeadersWaitsOnlyForFirstReads) {
+  for (const size_t bytes : {1'500u, 6'000u, 17'000u}) {
+    EXPECT_LE(BytesReadBefore(std::string(bytes, 'r'), 60'000),
+              kSenders * 60'000 / 3)
         << bytes;
   }
+  EXPECT_LE(BytesReadBefore(std::string(1'500, 'r'), 16'000),
+            kSenders * 16'000 / 3);
 }
 
-TEST_F(TcpRequestsTest, ARenewalOvertakesUploadsThatFillAWholeTurn) {
-  EXPECT_LE(BytesReadBefore("r", kPerTurn - 3'000), 3 * kPerTurn);
-}
-
-// On a real network, the first packets of an upload arrive before the rest.
-TEST_F(TcpRequestsTest, ARenewalOvertakesUploadsThatBeganSmall) {
-  for (size_t i = 0; i < kSenders; ++i) {
-    clients_[i]->Write(std::string(2'000, 'b'));
-  }
-  loop_.RunUntil([&] { return read_['b'] > 0; });
-  EXPECT_LE(BytesReadBefore(std::string(1'500, 'r'), 30'000), 3 * kPerTurn);
-}
-
-// The first bytes would start the server's time limit for the rest.
-TEST_F(TcpRequestsTest, NoRequestIsCut) {
-  for (const size_t size : {6'000u, 30'000u}) {
-    std::vector<size_t> reads;
-    node_.on_bytes = [&](ConnectionId, std::string_view bytes) {
-      reads.push_back(bytes.size());
-    };
-    for (size_t i = 0; i < kSenders; ++i) {
-      clients_[i]->Write(std::string(size, 'o'));
-    }
-    loop_.RunUntil([&] { return reads.size() >= kSenders; });
-    ASSERT_EQ(reads, std::vector<size_t>(kSenders, size));
-  }
+TEST_F(TcpRequestsTest, AnUploadTakesTwoReads) {
+  BytesReadBefore(std::string(40'000, 'r'), 40'000);
+  EXPECT_LE(node_transport_.counters().reads, 2 * (kSenders + 1));
 }
 
 TEST_F(TcpRequestsTest, TinyRequestsLeaveUploadsTheirShareOfTheTime) {
@@ -135,7 +114,7 @@ TEST_F(TcpRequestsTest, TinyRequestsLeaveUploadsTheirShareOfTheTime) {
   }
   loop_.RunUntil([&] { return read_['u'] == 4 * 30'000; });
   EXPECT_GT(read_['s'], 0u);
-  EXPECT_LE(read_['s'], 3 * kPerTurn / 4'096);
+  EXPECT_LT(read_['s'], kSenders / 4);
   loop_.RunUntil([&] { return read_['s'] == kSenders - 4; });
 }
 

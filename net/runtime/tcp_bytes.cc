@@ -15,8 +15,9 @@ namespace {
 constexpr size_t kFirstReadBytes = 4 << 10;
 // A keep-alive or an HTTP renewal is usually shorter than this.
 constexpr size_t kShortInputBytes = 1 << 10;
-// The longest renewal that the HTTP server allows is shorter, even with TLS.
-constexpr size_t kMediumInputBytes = 24 << 10;
+// The longest renewal that the HTTP server allows has less after its first
+// read.
+constexpr size_t kMediumInputBytes = 20 << 10;
 
 size_t WaitingBytes(const Socket& socket) {
   int bytes = 0;
@@ -61,14 +62,17 @@ void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
       connection->listening->listener != registry::Listener::kClient) {
     return readable_.push_back(connection);
   }
-  (busy ? busy_clients_ : readable_clients_).push_back(connection);
+  if (!busy) return readable_clients_.push_back(connection);
+  // The end of a renewal with long headers must not wait for whole uploads.
+  const bool ends_soon = options_.single_requests &&
+                         WaitingBytes(connection->socket) <= kMediumInputBytes;
+  (ends_soon ? uploading_clients_ : busy_clients_).push_back(connection);
 }
 
 // Heartbeats come first, and then short inputs such as a lone keep-alive. The
 // first reads of thousands of uploads can take seconds, so they have their own
 // queue. A keep-alive at the front of an upload fits into that short first
-// read, so it does not wait until the other uploads are complete. With
-// `whole_requests`, the second queue instead holds the inputs of medium size.
+// read, so it does not wait until the other uploads are complete.
 void TcpTransport::Impl::Read(Arena* arena) {
   for (const std::unique_ptr<ListeningPort>& listening : listening_ports_) {
     if (listening->CanAccept()) AcceptFrom(listening.get());
@@ -80,8 +84,8 @@ void TcpTransport::Impl::Read(Arena* arena) {
   const size_t first = busy_clients_.empty() ? most : most / 2;
   const size_t reserved =
       std::min(first / 2, uploading_clients_.size() * kFirstReadBytes);
-  size_t taken =
-      ReadQueue(&readable_clients_, first - reserved, kFirstReadBytes, arena);
+  size_t taken = ReadQueue(&readable_clients_, first - reserved,
+                           kFirstReadBytes, arena, &uploading_clients_);
   if (reserved > 0 || first - taken >= kFirstReadBytes) {
     taken +=
         ReadQueue(&uploading_clients_, first - taken, kFirstReadBytes, arena);
@@ -89,55 +93,38 @@ void TcpTransport::Impl::Read(Arena* arena) {
   ReadQueue(&busy_clients_, most - taken, whole, arena);
 }
 
-std::deque<ConnectionPtr>* TcpTransport::Impl::QueueForInput(
-    const Connection& connection) {
-  const size_t bytes = WaitingBytes(connection.socket);
-  if (bytes <= kShortInputBytes) return &readable_clients_;
-  return options_.whole_requests && bytes > kMediumInputBytes
-             ? &busy_clients_
-             : &uploading_clients_;
-}
-
 size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
-                                     size_t most, size_t least, Arena* arena) {
+                                     size_t most, size_t least, Arena* arena,
+                                     std::deque<ConnectionPtr>* long_inputs) {
   most = std::min(most, arena->free_size());
   size_t bytes = 0;
-  const bool is_new = queue == &readable_clients_;
-  const bool whole = options_.whole_requests && queue != &readable_;
-  // Sorting costs a system call, so short inputs alone are not sorted. A medium
-  // input is sorted again, because it may have been the start of an upload.
-  bool sorts =
-      is_new ? !uploading_clients_.empty() || (whole && !busy_clients_.empty())
-             : whole && queue == &uploading_clients_;
+  const bool single = options_.single_requests;
+  // Sorting costs a system call, so short inputs alone are not sorted.
+  bool sorts = long_inputs != nullptr &&
+               (!long_inputs->empty() || (single && !busy_clients_.empty()));
   // Those that become readable again wait for the next turn.
   for (size_t left = queue->size(); left > 0 && bytes < most; --left) {
     // A tiny read would make a quiet client count as busy.
     if (bytes > 0 && most - bytes < kFirstReadBytes) break;
-    if (arena->free_size() == 0) break;
     const ConnectionPtr connection = std::move(queue->front());
     queue->pop_front();
-    auto* const proper =
-        sorts && connection->open ? QueueForInput(*connection) : queue;
-    if (proper != queue) {
-      proper->push_back(connection);
+    if (sorts && connection->open &&
+        WaitingBytes(connection->socket) > kShortInputBytes) {
+      long_inputs->push_back(connection);
       continue;
     }
     connection->in_readable = false;
     if (!connection->open) continue;
-    const size_t share =
-        std::min(std::max((most - bytes) / left, least), most - bytes);
-    size_t cost =
-        ReadFrom(connection, whole ? arena->free_size() : share, arena);
-    if (sorts) {
-      // A short request takes about as long as 4 KiB of an upload. If only its
-      // bytes counted, a flood would leave uploads a tenth of the time.
-      if (whole) cost = std::max(cost, kFirstReadBytes);
-    } else if (is_new && cost > kShortInputBytes) {
-      sorts = true;
-      // One large request must not end the turn before the others are sorted.
-      if (whole) cost = 0;
-    }
-    bytes += cost;
+    const size_t share = std::max((most - bytes) / left, least);
+    // The rest of an upload that is cut would wait for a whole further round.
+    const size_t room = single && queue == &busy_clients_
+                            ? arena->free_size()
+                            : std::min(share, most - bytes);
+    const size_t got = ReadFrom(connection, room, arena);
+    // A short request takes about as long as 4 KiB of an upload. If only its
+    // bytes counted, a flood would leave uploads a tenth of the time.
+    bytes += single && sorts ? std::max(got, kFirstReadBytes) : got;
+    sorts |= long_inputs != nullptr && got > kShortInputBytes;
   }
   return std::min(bytes, most);
 }

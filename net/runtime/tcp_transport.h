@@ -36,10 +36,10 @@ struct TcpOptions {
   // The same for all connections of the client listener together, which are
   // then read after the others. 0: no limit.
   size_t client_bytes_per_turn = 0;
-  // Set this if clients send one request at a time, so that a part of their
-  // input is of no use. `client_bytes_per_turn` then shortens no read, so a
-  // turn can exceed it by up to four reads.
-  bool whole_requests = false;
+  // Set this if clients send one request at a time, as in HTTP. The turn is
+  // then shared by the estimated time of requests, and its last read can exceed
+  // `client_bytes_per_turn`.
+  bool single_requests = false;
   // A connection whose sent bytes stay unacknowledged for so long is given up
   // (TCP_USER_TIMEOUT; left alone, Linux goes on for a quarter of an hour). A
   // dialled peer connection only sends: a path that silently swallows is

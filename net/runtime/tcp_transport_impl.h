@@ -108,14 +108,13 @@ class TcpTransport::Impl : public Participant,
              Delivery::Kind how = Delivery::Kind::kClosed);
   void Forget(Connection* connection);
   void MarkReadable(const ConnectionPtr& connection, bool busy = false);
-  // Returns the part of `most` that the queue has used. Each connection may
-  // take `least` of it. A long input leaves `readable_clients_` unread, if
-  // another long input waits or was read in this call.
+  // These two return how much of `most` they have used. It is for all of the
+  // queue together, and each connection may take `least` of it. Unless
+  // `long_inputs` is null, a connection with a long input moves there unread,
+  // if another long input precedes it in that queue or in this call.
   size_t ReadQueue(std::deque<ConnectionPtr>* queue, size_t most, size_t least,
-                   Arena* arena);
-  // Chooses among the clients' queues by the size of the unread input.
-  std::deque<ConnectionPtr>* QueueForInput(const Connection& connection);
-  // Returns the bytes read.
+                   Arena* arena,
+                   std::deque<ConnectionPtr>* long_inputs = nullptr);
   size_t ReadFrom(const ConnectionPtr& connection, size_t most, Arena* arena);
   void OnInputEnded(const ConnectionPtr& connection);
   void WriteTo(const ConnectionPtr& connection);
@@ -143,7 +142,8 @@ class TcpTransport::Impl : public Participant,
   // The connections that may have input. The first has waited longest. The last
   // three are only for `client_bytes_per_turn`. An uploading client waits for
   // the first read of a long input. A busy client had more input than its last
-  // read took. With `whole_requests`, large inputs go straight to the last one.
+  // read took. With `single_requests`, a short rest waits among the first
+  // reads.
   std::deque<ConnectionPtr> readable_;
   std::deque<ConnectionPtr> readable_clients_;
   std::deque<ConnectionPtr> uploading_clients_;
