@@ -18,8 +18,8 @@ constexpr raft::Duration kHeaderTimeout = raft::Millis(10'000);
 constexpr raft::Duration kBodyTimeout = raft::Millis(30'000);
 // Longer than load balancers keep an idle connection.
 constexpr raft::Duration kIdleTimeout = raft::Millis(75'000);
-// Without this limit, a client could keep its place by sending without pause.
-constexpr uint8_t kPostponementsMax = 60;  // of one second each
+// Unread input extends each timeout and kLinger, a second at a time.
+constexpr uint8_t kPostponementsMax = 60;
 constexpr int kSparedMax = 16;  // for each new connection, to bound its cost
 // How long a closing connection waits for the client to close its side.
 constexpr raft::Duration kLinger = raft::Millis(2'000);

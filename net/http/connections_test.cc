@@ -128,7 +128,7 @@ TEST_F(HttpConnectionsTest, AClientCannotPostponeItsDeadlineForever) {
     loop_.RunUntil([&] { return jumps_ < before || !clients_.closed.empty(); });
   }
   EXPECT_EQ(clients_.closed, std::vector{id});
-  EXPECT_LT(jumps_, 99u);
+  EXPECT_EQ(jumps_, 39u);  // 60 postponements, and the expiry
 }
 
 TEST_F(HttpConnectionsTest, ANewcomerDoesNotDisplaceAnUnreadRequest) {

@@ -239,6 +239,7 @@ void RequestReader::SkipEmptyLines() {
   size_t skipped = 0;
   while (bytes_.compare(skipped, 2, "\r\n") == 0) skipped += 2;
   bytes_.erase(0, skipped);
+  if (skipped > kKeptBufferBytes) bytes_.shrink_to_fit();
 }
 
 std::optional<HttpResponse> RequestReader::Parse() {

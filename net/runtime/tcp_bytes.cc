@@ -15,8 +15,7 @@ namespace {
 constexpr size_t kFirstReadBytes = 4 << 10;
 // A keep-alive or an HTTP renewal is usually shorter than this.
 constexpr size_t kShortInputBytes = 1 << 10;
-// The longest renewal that the HTTP server allows has less after its first
-// read.
+// An HTTP renewal can have 16 KiB of headers and a short body.
 constexpr size_t kMediumInputBytes = 20 << 10;
 
 size_t WaitingBytes(const Socket& socket) {
@@ -64,7 +63,7 @@ void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
   }
   if (!busy) return readable_clients_.push_back(connection);
   // The end of a renewal with long headers must not wait for whole uploads.
-  const bool ends_soon = options_.single_requests &&
+  const bool ends_soon = options_.single_requests && !busy_clients_.empty() &&
                          WaitingBytes(connection->socket) <= kMediumInputBytes;
   (ends_soon ? uploading_clients_ : busy_clients_).push_back(connection);
 }
@@ -123,7 +122,7 @@ size_t TcpTransport::Impl::ReadQueue(std::deque<ConnectionPtr>* queue,
     const size_t got = ReadFrom(connection, room, arena);
     // A short request takes about as long as 4 KiB of an upload. If only its
     // bytes counted, a flood would leave uploads a tenth of the time.
-    bytes += single && sorts ? std::max(got, kFirstReadBytes) : got;
+    bytes += single && sorts && got > 0 ? std::max(got, kFirstReadBytes) : got;
     sorts |= long_inputs != nullptr && got > kShortInputBytes;
   }
   return std::min(bytes, most);

@@ -111,7 +111,8 @@ class TcpTransport::Impl : public Participant,
   // These two return how much of `most` they have used. It is for all of the
   // queue together, and each connection may take `least` of it. Unless
   // `long_inputs` is null, a connection with a long input moves there unread,
-  // if another long input precedes it in that queue or in this call.
+  // if another long input precedes it in that queue or in this call. With
+  // `single_requests`, the last read of a busy client can exceed `most`.
   size_t ReadQueue(std::deque<ConnectionPtr>* queue, size_t most, size_t least,
                    Arena* arena,
                    std::deque<ConnectionPtr>* long_inputs = nullptr);
