@@ -108,6 +108,15 @@ TEST_F(TcpRequestsTest, AnUploadTakesTwoReads) {
   EXPECT_LE(node_transport_.counters().reads, 2 * (kSenders + 1));
 }
 
+TEST_F(TcpRequestsTest, ALongRenewalTakesTwoReadsBesideSmallWrites) {
+  for (size_t i = 0; i < kSenders; ++i) {
+    clients_[i]->Write(
+        std::string(i == 2 ? 17'000 : 3'000, i == 2 ? 'r' : 'o'));
+  }
+  loop_.RunUntil([&] { return read_['r'] == 17'000; });
+  EXPECT_LE(read_['o'], 3 * kPerTurn);
+}
+
 TEST_F(TcpRequestsTest, TinyRequestsLeaveUploadsTheirShareOfTheTime) {
   for (size_t i = 0; i < kSenders; ++i) {
     clients_[i]->Write(i < 4 ? std::string(30'000, 'u') : "s");

@@ -62,7 +62,8 @@ void TcpTransport::Impl::MarkReadable(const ConnectionPtr& connection,
     return readable_.push_back(connection);
   }
   if (!busy) return readable_clients_.push_back(connection);
-  // The end of a renewal with long headers must not wait for whole uploads.
+  // The end of a renewal with long headers must not wait for whole uploads. If
+  // none waits, their queue is faster, because it reads the rest in one piece.
   const bool ends_soon = options_.single_requests && !busy_clients_.empty() &&
                          WaitingBytes(connection->socket) <= kMediumInputBytes;
   (ends_soon ? uploading_clients_ : busy_clients_).push_back(connection);

@@ -143,7 +143,7 @@ class TcpTransport::Impl : public Participant,
   // The connections that may have input. The first has waited longest. The last
   // three are only for `client_bytes_per_turn`. An uploading client waits for
   // the first read of a long input. A busy client had more input than its last
-  // read took. With `single_requests`, a short rest waits among the first
+  // read took. With `single_requests`, a short rest may wait among the first
   // reads.
   std::deque<ConnectionPtr> readable_;
   std::deque<ConnectionPtr> readable_clients_;
