@@ -108,7 +108,7 @@ TEST_F(TcpRequestsTest, AnUploadTakesTwoReads) {
   EXPECT_LE(node_transport_.counters().reads, 2 * (kSenders + 1));
 }
 
-TEST_F(TcpRequestsTest, ALongRenewalTakesTwoReadsBesideSmallWrites) {
+TEST_F(TcpRequestsTest, ALongRenewalDoesNotWaitForAllSmallWrites) {
   for (size_t i = 0; i < kSenders; ++i) {
     clients_[i]->Write(
         std::string(i == 2 ? 17'000 : 3'000, i == 2 ? 'r' : 'o'));
