@@ -18,7 +18,7 @@ constexpr raft::Duration kHeaderTimeout = raft::Millis(10'000);
 constexpr raft::Duration kBodyTimeout = raft::Millis(30'000);
 // Longer than load balancers keep an idle connection.
 constexpr raft::Duration kIdleTimeout = raft::Millis(75'000);
-// Unread input postpones a deadline by a second, at most so often per request.
+// How many times per request unread input may postpone a deadline by a second.
 constexpr uint8_t kPostponementsMax = 60;
 constexpr int kSparedMax = 16;  // for each new connection, to bound its cost
 // How long a closing connection waits for the client to close its side.
