@@ -129,7 +129,7 @@ class LimitsTest(unittest.TestCase):
     def test_the_leader_reports_a_follower_beyond_the_bound(self):
         slow = self.catch_up_slowly(SLOW_ELECTIONS + "memory_mib = 84\n")
         metrics = self.cluster.metrics(self.leader)
-        # While the link is held, the leader's timer may offer a newer snapshot,
+        # If the link is held for seconds, the leader may send a newer snapshot,
         # which the writes then outrun too. CatchUpLogTest checks the exact count.
         self.assertGreaterEqual(metrics["catch_ups_abandoned_total"], 1)
         line = self.cluster.nodes[self.leader].await_log("cannot catch up")
