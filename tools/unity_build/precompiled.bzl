@@ -10,6 +10,10 @@ _CLANG_FLAGS = [
     "-Xclang=-fno-pch-timestamp",
 ]
 
+# -O2 implies these options on x86-64, and -O1 and -Og do not. g++ rejects a header that was
+# precompiled with other target options, so every header and every source must have them.
+X86_FLAGS = ["-munroll-only-small-loops", "-mvzeroupper"]
+
 def _precompiled_impl(ctx):
     header = ctx.actions.declare_file(ctx.label.name + ".h")
     compiled = ctx.actions.declare_file(header.basename + ".gch")
@@ -33,7 +37,8 @@ def _precompiled_impl(ctx):
             cc_toolchain = toolchain,
             source_file = header.path,
             output_file = compiled.path,
-            user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts,
+            user_compile_flags = ctx.fragments.cpp.copts + ctx.fragments.cpp.cxxopts +
+                                 ctx.attr.copts,
             include_directories = context.includes,
             quote_include_directories = context.quote_includes,
             system_include_directories = context.system_includes,
@@ -68,6 +73,7 @@ precompiled = rule(
     implementation = _precompiled_impl,
     doc = "`<name>.h`, which includes `headers`, and its precompiled form. Links nothing.",
     attrs = {
+        "copts": attr.string_list(),
         "deps": attr.label_list(providers = [CcInfo]),
         "headers": attr.string_list(),
         "_cc_toolchain": attr.label(default = "@bazel_tools//tools/cpp:current_cc_toolchain"),

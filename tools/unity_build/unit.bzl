@@ -9,6 +9,7 @@ With these rules, file-local names must be unique among all sources of a target.
 load("@raregistry_rules//:defs.bzl", "BZLMOD")
 load("@rules_cc//cc:defs.bzl", _cc_binary = "cc_binary", _cc_library = "cc_library", _cc_test = "cc_test")
 load("//tools/tidy:quick.bzl", "suite_tags")
+load(":precompiled.bzl", "X86_FLAGS")
 
 UnitInfo = provider(
     "What a unit is made of.",
@@ -102,18 +103,24 @@ def with_precompiled(header, attributes):
         return attributes
     label = "//tools/unity_build:" + header
     include = ["-include", "$(execpath %s)" % label]
-    more = {
-        "copts": (["-fpch-deps"] + include + _FAST_HEAP, include + _CLANG_FLAGS),
-        "deps": ([label], [label]),
-    }
-    return dict(attributes, **{
-        key: attributes.get(key, []) + select({
-            "//conditions:default": [],
-            "//tools/unity_build:precompiles": for_gcc,
-            "//tools/unity_build:precompiles_with_clang": for_clang,
-        })
-        for key, (for_gcc, for_clang) in more.items()
+    copts = select({
+        "//conditions:default": [],
+        "//tools/unity_build:precompiles": ["-fpch-deps"] + include + _FAST_HEAP,
+        # Without the warning, g++ would silently parse a rejected header as text.
+        "//tools/unity_build:precompiles_for_x86": X86_FLAGS + ["-fpch-deps", "-Winvalid-pch"] +
+                                                   include + _FAST_HEAP,
+        "//tools/unity_build:precompiles_with_clang": include + _CLANG_FLAGS,
     })
+    deps = select({
+        "//conditions:default": [],
+        "//tools/unity_build:precompiles": [label],
+        "//tools/unity_build:precompiles_with_clang": [label],
+    })
+    return dict(
+        attributes,
+        copts = attributes.get("copts", []) + copts,
+        deps = attributes.get("deps", []) + deps,
+    )
 
 def cc_library(name, srcs = [], precompiled = "standard", **kwargs):
     """That of rules_cc, whose sources are compiled as one unit.
