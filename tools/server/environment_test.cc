@@ -21,6 +21,7 @@
 #include "net/runtime/address.h"
 #include "tools/common/child_process.h"
 #include "tools/common/local_cluster.h"
+#include "tools/server/registryd_for_tests.h"
 
 namespace raregistry::tools {
 namespace {
@@ -29,13 +30,7 @@ using registry::CallResult;
 using registry::Error;
 using testing::HasSubstr;
 
-constexpr char kRegistryd[] = "tools/registryd";  // in the runfiles
 constexpr raft::Duration kLong = raft::Millis(20'000);
-
-std::string ReadFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(file), {});
-}
 
 class ProcessEnvironmentTest : public testing::Test {
  protected:

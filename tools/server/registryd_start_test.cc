@@ -22,6 +22,7 @@
 #include "raft/testing/skip.h"
 #include "tools/common/child_process.h"
 #include "tools/common/local_cluster.h"
+#include "tools/server/registryd_for_tests.h"
 
 namespace raregistry::tools {
 namespace {
@@ -29,18 +30,12 @@ namespace {
 using testing::HasSubstr;
 using Words = std::vector<std::string>;
 
-constexpr char kRegistryd[] = "tools/registryd";  // in the runfiles
 #if defined(__aarch64__)
 constexpr char kLoader[] = "/lib/ld-linux-aarch64.so.1";
 #else
 constexpr char kLoader[] = "/lib64/ld-linux-x86-64.so.2";
 #endif
 constexpr char kUnshare[] = "/usr/bin/unshare";
-
-std::string ReadFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(file), {});
-}
 
 Words operator+(Words words, const Words& more) {
   words.insert(words.end(), more.begin(), more.end());
@@ -64,7 +59,7 @@ class Watch {
   const int fd_;
 };
 
-struct Ran {
+struct Startup {
   int code = 0;
   bool ready = false;  // it served, and was killed
   std::string out;
@@ -83,18 +78,18 @@ class RegistrydStartTest : public testing::Test {
     return *std::move(child);
   }
   // Until it ends or is ready.
-  Ran Run(const Words& argv) {
+  Startup Run(const Words& argv) {
     const std::unique_ptr<ChildProcess> child = Start(argv);
     const auto ready = child->WaitForLine("ready ", raft::Millis(20'000));
-    Ran ran{.ready = ready.ok()};
+    Startup ran{.ready = ready.ok()};
     ran.out = ready.ok() ? *ready : std::string{ready.status().message()};
     if (ready.ok()) child->Kill();
     ran.code = child->Wait();
     ran.err = ReadFile(err_);
     return ran;
   }
-  Ran Succeeds(const Words& argv) {
-    Ran ran = Run(argv);
+  Startup Succeeds(const Words& argv) {
+    Startup ran = Run(argv);
     EXPECT_EQ(ran.code, 0) << ran.err;
     return ran;
   }
@@ -130,7 +125,7 @@ class RegistrydStartTest : public testing::Test {
 TEST_F(RegistrydStartTest, AConfigurationNeverLeadsToADevelopmentCluster) {
   const std::string path = folder_.path() + "/c";
   const auto refused = [&](const std::string& flag, const std::string& said) {
-    const Ran ran = Run({kRegistryd, flag});
+    const Startup ran = Run({kRegistryd, flag});
     EXPECT_FALSE(ran.ready) << flag;
     EXPECT_EQ(ran.code, 2) << flag;
     EXPECT_THAT(ran.err, HasSubstr(said)) << flag;
@@ -150,7 +145,7 @@ TEST_F(RegistrydStartTest, AConfigurationNeverLeadsToADevelopmentCluster) {
 // ------------------------------------------------------------------- output
 
 TEST_F(RegistrydStartTest, VersionNeedsNoValidConfiguration) {
-  const Ran ran = Succeeds({kRegistryd, "--version", "--config=/missing"});
+  const Startup ran = Succeeds({kRegistryd, "--version", "--config=/missing"});
   EXPECT_THAT(ran.out, testing::ContainsRegex(
                            absl::StrCat("registryd [0-9]+\\.[0-9]+\\.[0-9]+ "
                                         ".supports cluster versions up to ",
@@ -174,7 +169,7 @@ TEST_F(RegistrydStartTest, OutputThatIsLostIsNoSuccess) {
   };
   for (const std::string flag :
        {"--print-effective-config", "--help", "--version"}) {
-    const Ran ran = Run(full(flag));
+    const Startup ran = Run(full(flag));
     EXPECT_EQ(ran.code, 1) << flag;
     EXPECT_THAT(ran.err, HasSubstr("No space left on device")) << flag;
   }
@@ -262,7 +257,7 @@ TEST_F(RegistrydStartTest, AFormatThatIsStoppedFails) {
 TEST_F(RegistrydStartTest, ItMayBeStartedThroughItsLoader) {
   TEST_NEEDS(access(kLoader, X_OK) == 0, kLoader);
   unsetenv("GLIBC_TUNABLES");
-  const Ran ran = Succeeds({kLoader, kRegistryd, "--help"});
+  const Startup ran = Succeeds({kLoader, kRegistryd, "--help"});
   EXPECT_THAT(ran.out, HasSubstr("registryd: one node of a registry cluster"));
 }
 
@@ -308,7 +303,7 @@ TEST_F(RegistrydStartTest, ADataDirectoryMayHaveAnUnreadableParent) {
   EXPECT_THAT(ReadFile(err_), HasSubstr("Permission denied"));
   Succeeds(bare + Format("closed/n1"));
   Succeeds(bare + Format("closed/a/b/n1"));
-  const Ran ran = Run(bare + Words{kRegistryd} + Flags("closed/n1"));
+  const Startup ran = Run(bare + Words{kRegistryd} + Flags("closed/n1"));
   EXPECT_TRUE(ran.ready) << ran.err;
 }
 

@@ -21,6 +21,7 @@
 #include "raft/wire/frame.h"
 #include "tools/common/child_process.h"
 #include "tools/common/local_cluster.h"
+#include "tools/server/registryd_for_tests.h"
 
 namespace raregistry::tools {
 namespace {
@@ -32,13 +33,6 @@ using registry::ReadReply;
 using registry::StatusReply;
 using testing::HasSubstr;
 using testing::Not;
-
-constexpr char kRegistryd[] = "tools/registryd";  // in the runfiles
-
-std::string ReadFile(const std::string& path) {
-  std::ifstream file(path, std::ios::binary);
-  return std::string(std::istreambuf_iterator<char>(file), {});
-}
 
 // A run to its end.
 struct Ran {
