@@ -7,17 +7,20 @@
 
 #include "gtest/gtest.h"
 #include "raft/base/digest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/simulation.h"
 
 namespace raregistry::sim {
 namespace {
 
-constexpr uint64_t kSeed = 7;
+constexpr uint64_t kCrashSeed = 7;
 
 // The places are dealt out to so many tests, which Bazel's shards share.
-constexpr uint64_t kParts = 8;
+// Only the long suite runs more than one. The number is odd, so that each test
+// has crashes with and without a power loss.
+constexpr uint64_t kCrashParts = 9;
 
-uint64_t CountOf(const SimulationResult& result, std::string_view name) {
+uint64_t FaultCount(const SimulationResult& result, std::string_view name) {
   for (const auto& [known, value] : result.faults) {
     if (known == name) return value;
   }
@@ -26,7 +29,7 @@ uint64_t CountOf(const SimulationResult& result, std::string_view name) {
 }
 
 TEST(CrashPointsTest, NamesEveryPlaceOnce) {
-  const CrashPoints points(kSeed);
+  const CrashPoints points(kCrashSeed);
   std::set<std::tuple<uint32_t, bool, uint64_t, bool>> seen;
   uint64_t in_files = 0;
   for (uint64_t i = 0; i < points.size(); ++i) {
@@ -44,13 +47,13 @@ TEST(CrashPointsTest, NamesEveryPlaceOnce) {
 class CrashPointsPart : public testing::TestWithParam<uint64_t> {};
 
 TEST_P(CrashPointsPart, EveryPlaceIsSurvived) {
-  const CrashPoints points(kSeed);
-  for (uint64_t i = GetParam(); i < points.size(); i += kParts) {
+  const CrashPoints points(kCrashSeed);
+  for (uint64_t i = GetParam(); i < points.size(); i += kCrashParts) {
     const SimulationResult result = Simulate(points.At(i));
     // (A crash between effects may leave a disk job half done as well.)
-    EXPECT_GE(CountOf(result, "crashes_between_effects") +
-                  CountOf(result, "crashes_in_disk_jobs") +
-                  CountOf(result, "crashes_in_boot"),
+    EXPECT_GE(FaultCount(result, "crashes_between_effects") +
+                  FaultCount(result, "crashes_in_disk_jobs") +
+                  FaultCount(result, "crashes_in_boot"),
               1u)
         << "the run was not cut at " << raft::Describe(points.PointAt(i));
     for (const Violation& violation : result.violations) {
@@ -59,13 +62,14 @@ TEST_P(CrashPointsPart, EveryPlaceIsSurvived) {
                     << ": " << violation.text
                     << "\nreproduce: ./bazelw run //tools:simulate -- "
                        "--crash_points="
-                    << kSeed << " --seed=" << i;
+                    << kCrashSeed << " --seed=" << i;
     }
   }
 }
 
-INSTANTIATE_TEST_SUITE_P(All, CrashPointsPart,
-                         testing::Range<uint64_t>(0, kParts));
+INSTANTIATE_TEST_SUITE_P(
+    All, CrashPointsPart,
+    testing::Range<uint64_t>(0, raft::Shortened(kCrashParts, kCrashParts)));
 
 }  // namespace
 }  // namespace raregistry::sim

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/simulation.h"
 
 namespace raregistry::sim {
@@ -15,6 +16,11 @@ namespace {
 constexpr int64_t kDamageUs = 900'000;
 constexpr int64_t kDamageHealUs = 2'000'000;
 constexpr int64_t kDownUs = 100'000;
+
+// A number of runs, or a count over those runs, as it is in this suite.
+uint64_t Scaled(uint64_t in_long_suite) {
+  return raft::Shortened(in_long_suite, 3);
+}
 
 // What became of several runs that differ in where the damage hits.
 class Sums {
@@ -72,39 +78,39 @@ Sums RunSalts(DamageKind kind, Victim victim, uint64_t salts) {
 
 TEST(DiskDamageTest, ARottenCopyIsRefusedAndTheOthersGetOn) {
   const Sums sums =
-      RunSalts(DamageKind::kBitRot, {Victim::kFollower}, /*salts=*/30);
-  EXPECT_EQ(sums["sectors_rotted"] + sums["damage_withheld"], 30u);
-  EXPECT_GT(sums["copies_refused"], 10u);
+      RunSalts(DamageKind::kBitRot, {Victim::kFollower}, /*salts=*/Scaled(30));
+  EXPECT_EQ(sums["sectors_rotted"] + sums["damage_withheld"], Scaled(30));
+  EXPECT_GT(sums["copies_refused"], Scaled(10));
   EXPECT_EQ(sums["copies_refused"], sums["damage_plain"]);
 }
 
 // Recovery cannot tell a batch that was lost after its sync from one that was
 // never synced. The node finds out when the leader counts on it, ...
 TEST(DiskDamageTest, AFollowerThatLostItsLastWriteFindsOut) {
-  const Sums sums =
-      RunSalts(DamageKind::kLostWrite, {Victim::kFollower}, /*salts=*/40);
-  EXPECT_GT(sums["boots_short"], 5u);
+  const Sums sums = RunSalts(DamageKind::kLostWrite, {Victim::kFollower},
+                             /*salts=*/Scaled(40));
+  EXPECT_GT(sums["boots_short"], Scaled(5));
   EXPECT_GT(sums["copies_found_lost"], 0u);
   EXPECT_LE(sums["copies_found_lost"], sums["boots_short"]);
 }
 // ... or is repaired by the next leader, which counts anew.
 TEST(DiskDamageTest, ALeaderThatLostItsLastWriteIsRepairedByTheNext) {
   const Sums sums =
-      RunSalts(DamageKind::kLostWrite, {Victim::kLeader}, /*salts=*/40);
-  EXPECT_GT(sums["boots_short"], 5u);
+      RunSalts(DamageKind::kLostWrite, {Victim::kLeader}, /*salts=*/Scaled(40));
+  EXPECT_GT(sums["boots_short"], Scaled(5));
   EXPECT_LT(sums["copies_found_lost"], sums["boots_short"]);
 }
 
 TEST(DiskDamageTest, AMisdirectedWriteIsNoticedInItsOwnSegment) {
   const Sums sums = RunSalts(DamageKind::kMisdirectedWrite, {Victim::kFollower},
-                             /*salts=*/40);
-  EXPECT_GT(sums["copies_refused"], 10u);
+                             /*salts=*/Scaled(40));
+  EXPECT_GT(sums["copies_refused"], Scaled(10));
 }
 
 // A disk rots while its node is down, and the others go on.
 TEST(DiskDamageTest, DamageToANodeThatIsDownIsMetWhenItStarts) {
   Sums sums;
-  for (uint64_t salt = 1; salt <= 20; ++salt) {
+  for (uint64_t salt = 1; salt <= Scaled(20); ++salt) {
     const Scenario scenario = ThreeNodes(
         salt,
         {{kDamageUs, Crash{.victim = {1}, .power = true, .down_us = 400'000}},
@@ -113,14 +119,14 @@ TEST(DiskDamageTest, DamageToANodeThatIsDownIsMetWhenItStarts) {
     ExpectNothingWrong(result, scenario);
     sums.Add(result);
   }
-  EXPECT_GT(sums["copies_refused"], 10u);
+  EXPECT_GT(sums["copies_refused"], Scaled(10));
   EXPECT_EQ(sums["damage_withheld"], 0u);
 }
 
 // n3 lacks the batch, and n1, which has the only other copy, returns last.
 TEST(DiskDamageTest, AFlippedBitLosesNothingWhileAnotherNodeLags) {
   Sums sums;
-  for (uint64_t salt = 1; salt <= 10; ++salt) {
+  for (uint64_t salt = 1; salt <= Scaled(10); ++salt) {
     const Scenario scenario = ThreeNodes(
         salt,
         {{600'000, Crash{.victim = {2}, .down_us = 700'000}},
@@ -131,7 +137,7 @@ TEST(DiskDamageTest, AFlippedBitLosesNothingWhileAnotherNodeLags) {
     ExpectNothingWrong(result, scenario);
     sums.Add(result);
   }
-  EXPECT_GT(sums["copies_refused"], 5u);
+  EXPECT_GT(sums["copies_refused"], Scaled(5));
   EXPECT_EQ(sums["damage_withheld"], 0u);
   EXPECT_EQ(sums["boots_short"], 0u);
 }
@@ -147,7 +153,7 @@ std::vector<TimedFault> RotEverywhere(uint64_t salt) {
 }
 
 TEST(DiskDamageTest, TheBudgetKeepsAMajority) {
-  for (uint64_t salt = 1; salt <= 15; ++salt) {
+  for (uint64_t salt = 1; salt <= Scaled(15); ++salt) {
     const Scenario scenario = ThreeNodes(salt, RotEverywhere(salt));
     const SimulationResult result = Simulate(scenario);
     ExpectNothingWrong(result, scenario);
@@ -162,15 +168,15 @@ TEST(DiskDamageTest, TheBudgetKeepsAMajority) {
 // says until then, and what is left of it, is right.
 TEST(DiskDamageTest, BeyondTheBudgetOnlySafetyIsDemanded) {
   Sums sums;
-  for (uint64_t salt = 1; salt <= 15; ++salt) {
+  for (uint64_t salt = 1; salt <= Scaled(15); ++salt) {
     Scenario scenario = ThreeNodes(salt, RotEverywhere(salt));
     scenario.config.beyond_minority = true;
     const SimulationResult result = Simulate(scenario);
     ExpectNothingWrong(result, scenario);
     sums.Add(result);
   }
-  EXPECT_GT(sums["copies_refused"], 20u);
-  EXPECT_GT(sums["unrecoverable"], 5u);
+  EXPECT_GT(sums["copies_refused"], Scaled(20));
+  EXPECT_GT(sums["unrecoverable"], Scaled(5));
 }
 
 // From the beginning to the heal. The leader refuses what grows, a follower
@@ -178,7 +184,7 @@ TEST(DiskDamageTest, BeyondTheBudgetOnlySafetyIsDemanded) {
 // and all catch up when there is room.
 TEST(DiskDamageTest, FullDisksStopNobody) {
   Sums sums;
-  for (uint64_t seed = 1; seed <= 20; ++seed) {
+  for (uint64_t seed = 1; seed <= Scaled(20); ++seed) {
     std::vector<TimedFault> faults;
     for (uint32_t node = 0; node <= seed % 3; ++node) {
       faults.push_back({400'000, DiskFull{{node}, 0, 10'000'000}});
@@ -189,14 +195,14 @@ TEST(DiskDamageTest, FullDisksStopNobody) {
     ExpectNothingWrong(result, scenario);
     sums.Add(result);
   }
-  EXPECT_GT(sums["commands_without_room"], 100u);
-  EXPECT_GT(sums["appends_put_off"], 10u);
+  EXPECT_GT(sums["commands_without_room"], Scaled(100));
+  EXPECT_GT(sums["appends_put_off"], Scaled(10));
   EXPECT_EQ(sums["nodes_halted"], 0u);
 }
 
 TEST(DiskDamageTest, PacedSyncsSurviveCrashesAndFullDisks) {
   Sums sums;
-  for (uint64_t seed = 1; seed <= 10; ++seed) {
+  for (uint64_t seed = 1; seed <= Scaled(10); ++seed) {
     Scenario scenario =
         ThreeNodes(seed, {{400'000, DiskFull{{0}, 0, 300'000}},
                           {kDamageUs, Crash{.victim = {Victim::kLeader},
@@ -208,12 +214,12 @@ TEST(DiskDamageTest, PacedSyncsSurviveCrashesAndFullDisks) {
     ExpectNothingWrong(result, scenario);
     sums.Add(result);
   }
-  EXPECT_GT(sums["syncs_paced"], 100U);
+  EXPECT_GT(sums["syncs_paced"], Scaled(100));
 }
 
 TEST(DiskDamageTest, AFullOrReadOnlyDiskHoldsItsNodeUpAndNobodyElse) {
   Sums sums;
-  for (uint64_t seed = 1; seed <= 10; ++seed) {
+  for (uint64_t seed = 1; seed <= Scaled(10); ++seed) {
     const Victim leader{Victim::kLeader};
     const Scenario scenario =
         ThreeNodes(seed, {{600'000, DiskFull{leader, 0, 500'000}},

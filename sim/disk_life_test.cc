@@ -12,6 +12,7 @@
 #include <string_view>
 
 #include "gtest/gtest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/simulation.h"
 
 namespace raregistry::sim {
@@ -20,6 +21,7 @@ namespace {
 constexpr uint64_t kSeed = 1;
 
 // The places are dealt out to so many tests, which Bazel's shards share.
+// Only the long suite runs more than one.
 constexpr uint64_t kParts = 8;
 
 const DiskLife& Life() {
@@ -27,10 +29,10 @@ const DiskLife& Life() {
   return *life;
 }
 
-using Sums = std::map<std::string, uint64_t, std::less<>>;
+using LifeSums = std::map<std::string, uint64_t, std::less<>>;
 
 // Runs it, and says what is wrong with it. What has happened is added to *sums.
-void RunPlace(uint64_t place, Sums* sums) {
+void RunPlace(uint64_t place, LifeSums* sums) {
   const SimulationResult result = Simulate(Life().At(place));
   for (const auto* list : {&result.faults, &result.counts}) {
     for (const auto& [name, value] : *list) (*sums)[name] += value;
@@ -44,7 +46,7 @@ void RunPlace(uint64_t place, Sums* sums) {
   }
 }
 
-uint64_t CountOf(FileOperation::Kind kind, std::string_view name) {
+uint64_t OperationCount(FileOperation::Kind kind, std::string_view name) {
   uint64_t count = 0;
   for (const auto& operation : Life().operations(DiskLife::kNode)) {
     count += operation.what.kind == kind &&
@@ -55,15 +57,16 @@ uint64_t CountOf(FileOperation::Kind kind, std::string_view name) {
 
 TEST(DiskLifeTest, HasEverythingInIt) {
   using Kind = FileOperation::Kind;
-  EXPECT_EQ(CountOf(Kind::kLockDir, "data"), 2u) << "boots";
-  EXPECT_GT(CountOf(Kind::kWrite, "/wal/"), 50u) << "appends";
-  EXPECT_GT(CountOf(Kind::kRename, "/wal/"), 10u) << "rolls";
-  EXPECT_GT(CountOf(Kind::kRemove, ".wal"), 5u) << "log released";
-  EXPECT_GT(CountOf(Kind::kWrite, "local.tmp"), 20u) << "in slices";
-  EXPECT_GT(CountOf(Kind::kRename, "local.tmp"), 4u) << "own snapshots";
-  EXPECT_GT(CountOf(Kind::kWrite, "received.part"), 4u) << "in pieces";
-  EXPECT_EQ(CountOf(Kind::kRename, "received.part"), 1u) << "installed";
-  EXPECT_GT(CountOf(Kind::kRemove, "snapshots/snapshot-"), 3u) << "retained";
+  EXPECT_EQ(OperationCount(Kind::kLockDir, "data"), 2u) << "boots";
+  EXPECT_GT(OperationCount(Kind::kWrite, "/wal/"), 50u) << "appends";
+  EXPECT_GT(OperationCount(Kind::kRename, "/wal/"), 10u) << "rolls";
+  EXPECT_GT(OperationCount(Kind::kRemove, ".wal"), 5u) << "log released";
+  EXPECT_GT(OperationCount(Kind::kWrite, "local.tmp"), 20u) << "in slices";
+  EXPECT_GT(OperationCount(Kind::kRename, "local.tmp"), 4u) << "own snapshots";
+  EXPECT_GT(OperationCount(Kind::kWrite, "received.part"), 4u) << "in pieces";
+  EXPECT_EQ(OperationCount(Kind::kRename, "received.part"), 1u) << "installed";
+  EXPECT_GT(OperationCount(Kind::kRemove, "snapshots/snapshot-"), 3u)
+      << "retained";
   EXPECT_EQ(Life().moments().size(), 3u);
   const SimulationResult result = Simulate(Life().undisturbed());
   EXPECT_TRUE(result.violations.empty());
@@ -73,7 +76,7 @@ class DiskLifePart : public testing::TestWithParam<uint64_t> {};
 
 TEST_P(DiskLifePart, PowerCutAtEveryFileOperation) {
   const uint64_t operations = Life().cuts() / DiskLife::kWays;
-  Sums sums;
+  LifeSums sums;
   uint64_t runs = 0;
   for (uint64_t i = GetParam(); i < operations; i += kParts) {
     RunPlace(DiskLife::kWays * i + runs++ % DiskLife::kWays, &sums);
@@ -84,7 +87,7 @@ TEST_P(DiskLifePart, PowerCutAtEveryFileOperation) {
 // Harmless, refused with a clear message, or the last batch is cut.
 TEST_P(DiskLifePart, ABitInEveryBlock) {
   constexpr uint64_t kBytesApart = 251;  // two to a block
-  Sums sums;
+  LifeSums sums;
   uint64_t runs = 0;
   for (uint64_t i = GetParam() * kBytesApart; i < Life().flips();
        i += kParts * kBytesApart) {
@@ -98,7 +101,8 @@ TEST_P(DiskLifePart, ABitInEveryBlock) {
 }
 
 INSTANTIATE_TEST_SUITE_P(All, DiskLifePart,
-                         testing::Range<uint64_t>(0, kParts));
+                         testing::Range<uint64_t>(0, raft::Shortened(kParts,
+                                                                     kParts)));
 
 }  // namespace
 }  // namespace raregistry::sim

@@ -10,6 +10,7 @@
 
 #include "absl/strings/str_split.h"
 #include "gtest/gtest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/scenario/parts.h"
 #include "sim/scenario/workloads.h"
 #include "sim/scenario/worlds.h"
@@ -167,6 +168,9 @@ TEST(ExtremesTest, EveryWorldReachesThem) {
     // The rules of `neighbors` allow no faults, and the members of `incidents`
     // never change.
     if (world.has_programs && world.then.empty()) continue;
+    if (!raft::InLongSuite() && world.name != kClusterWorld &&
+        world.name != "names")
+      continue;
     SCOPED_TRACE(world.name);
     NameSet missing = {"learner_turns", "leaders_after_snapshot"};
     if (!world.has_programs) {

@@ -4,12 +4,13 @@
 #include <optional>
 
 #include "gtest/gtest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/simulation.h"
 
 namespace raregistry::sim {
 namespace {
 
-constexpr uint64_t kFailovers = 100;
+const uint64_t kFailovers = raft::Shortened(100, 5);
 
 struct Failovers {
   uint64_t within_two_terms = 0;

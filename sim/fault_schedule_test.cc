@@ -3,7 +3,7 @@
 // run.
 //
 // Seeds are fixed. To try others:
-//   T=//sim:fault_schedule_test
+//   T=//tools/long_suite:fault_schedule_test
 //   ./bazelw test $T --test_env=RC_PARAMS="seed=7 max_success=2000"
 #include <set>
 #include <string>
@@ -11,6 +11,7 @@
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/property.h"
 #include "sim/scenario/scenario_edit.h"
 #include "sim/scenario/workloads.h"
@@ -40,7 +41,8 @@ TEST_P(FaultScheduleTest, AnyIsSurvived) {
     }
     return OutcomeOf(result);
   };
-  ASSERT_TRUE(HoldsForAll([] { return *AnyScenario(GetParam()); }, survives));
+  ASSERT_TRUE(HoldsForAll([] { return *AnyScenario(GetParam()); }, survives,
+                          /*cost=*/raft::InLongSuite() ? 1 : 4));
   if (cases >= rc::detail::TestParams().maxSuccess) {
     EXPECT_THAT(missing, testing::IsEmpty()) << "These faults never struck.";
   }

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/scenario/worlds.h"
 #include "sim/sleeping_rules.h"
 
@@ -82,7 +83,7 @@ TEST_F(JudgmentsTest, ARuleThatNeverJudgesIsIdleInItsOwnProfile) {
 }
 
 TEST_F(JudgmentsTest, TheRulesOfTheWorkloadsJudge) {
-  for (uint64_t seed = 1; seed <= 60; ++seed) {
+  for (uint64_t seed = 1; seed <= raft::Shortened(60, 5); ++seed) {
     const SimulationResult result = Simulate(
         DrawWorld(kMixedWorld, {.seed = seed}), {.counts_judgments = true});
     for (const Violation& violation : result.violations) {
@@ -93,6 +94,8 @@ TEST_F(JudgmentsTest, TheRulesOfTheWorkloadsJudge) {
     Add(result);
   }
   EXPECT_EQ(SleepingRules(Sums()), std::vector<std::string>());
+  EXPECT_GT(TimesJudged(Sums(), "one_believer"), 0U);
+  if (!raft::InLongSuite()) return;  // Many rules judge only in a few seeds.
   // About ten rules need hundreds of seeds.
   const auto idle = IdleRules(Sums(), kMixedWorld, Profile::kAll);
   EXPECT_LE(idle.size(), 10U) << testing::PrintToString(idle);

@@ -11,6 +11,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/io/raft_io.h"
+#include "raft/testing/long_suite.h"
 #include "sim/judgments.h"
 #include "sim/scenario/worlds.h"
 #include "sim/simulation.h"
@@ -19,7 +20,7 @@
 namespace raregistry::sim {
 namespace {
 
-constexpr uint64_t kSeeds = 150;
+const uint64_t kSeeds = raft::Shortened(150, 5);
 constexpr uint64_t kOperationsMin = 200;
 
 // Too rare for so few seeds; long sweeps must have met them all the same.
@@ -96,20 +97,25 @@ TEST(SmokeTest, SeedsOfAllFaults) {
     for (const auto& [name, count] : result.faults) faults[name] += count;
     for (const auto& [name, count] : result.counts) counts[name] += count;
   }
-  for (const auto& [name, count] : faults) {
-    EXPECT_GT(count, 0u) << name << " never happened";
-  }
   EXPECT_GT(counts["old_reads"], 10 * kSeeds);
-  EXPECT_GT(counts["watch_changes"], 50 * kSeeds);
+  EXPECT_GT(counts["watch_changes"], 0u);
   const std::vector<Count> sums(counts.begin(), counts.end());
   EXPECT_GT(TimesJudged(sums, "derived_state"), 10 * kSeeds);
   EXPECT_GT(TimesJudged(sums, "steady_progress"), 100 * kSeeds);
+  EXPECT_EQ(SleepingRules(sums), std::vector<std::string>());
+  EXPECT_GT(counts["names_passed_on"], kSeeds);
+  EXPECT_GE(hurt, kSeeds / 2);
+  EXPECT_LE(unknown, kSeeds / 50);
+  EXPECT_GT(with_features, kSeeds / 2);
+  if (!raft::InLongSuite()) return;  // The rarer events need all the seeds.
+  for (const auto& [name, count] : faults) {
+    EXPECT_GT(count, 0u) << name << " never happened";
+  }
   EXPECT_EQ(IdleRules(sums, kClusterWorld, Profile::kAll),
             std::vector<std::string>());
-  EXPECT_EQ(SleepingRules(sums), std::vector<std::string>());
+  EXPECT_GT(counts["watch_changes"], 50 * kSeeds);
   EXPECT_GT(counts["watch_parts"], 0u);
   EXPECT_GT(counts["watches_renewed"], 0u);
-  EXPECT_GT(counts["names_passed_on"], kSeeds);
   EXPECT_GT(counts["sessions_closed"], 0u);
   ExpectAnswers(counts);
   for (uint64_t i = 1; i < 64; ++i) {
@@ -118,9 +124,6 @@ TEST(SmokeTest, SeedsOfAllFaults) {
     if (IsRare(id) || raft::NeedsSnapshots(id)) continue;
     EXPECT_TRUE(probes >> i & 1) << "never seen: " << raft::ToString(id);
   }
-  EXPECT_GE(hurt, kSeeds / 2);
-  EXPECT_LE(unknown, kSeeds / 50);
-  EXPECT_GT(with_features, kSeeds / 2);
 }
 
 // Runs a few seeds of a profile. None may fail, and each of these must happen.

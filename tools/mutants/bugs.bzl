@@ -20,7 +20,7 @@ _PACKAGES = {
 
 def _bug(patch, source, checkers = "", world = None, profile = None, test = None,
          model = False, hides = None, package = None):
-    """Returns one row of the table. CI runs every row.
+    """Returns one row of the table. The long suite runs every row.
 
     Args:
       patch: the path of the patch in testdata/mutants, without ".patch".

@@ -3,7 +3,7 @@
 Each must fail with its bug, by one of the bug's checkers, and pass without the bug.
 
 examples:
-  ./bazelw run //tools/mutants                            check, as CI does
+  ./bazelw run //tools/mutants                            check, as the tests do
   ./bazelw run //tools/mutants -- --rewrite               replace what is stale
   ./bazelw run //tools/mutants -- --rewrite --all_seeds   before a release
 """

@@ -52,7 +52,7 @@ _LIBRARIES = {
     "//registry/meters": "//registry/meters:call_meter",
 }
 
-# The tags of a test that builds planted bugs. Only .ci/run needs to wait for these.
+# The tags of a test that builds planted bugs. Only the long suite runs these tests.
 PLANTED = ["manual", "planted", "slow"]
 
 def planted_tests(more = []):
@@ -62,7 +62,7 @@ def planted_tests(more = []):
         name = "planted_tests",
         tags = ["manual"],
         tests = [name for name in rules if "planted" in rules[name].get("tags", ())] + more,
-        visibility = ["//tools/mutants:__pkg__"],
+        visibility = ["//tools:__subpackages__"],
     )
 
 def check_patches(files):

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "gtest/gtest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/workloads/actors/fleet.h"
 
 namespace raregistry::sim {
@@ -47,6 +48,7 @@ void ExpectThroughput(Load load, double factor) {
 
 TEST(ThroughputTest, UsefulWorkContinuesAndLatencyRecovers) {
   for (const double factor : {1.2, 2.0, 10.0}) {
+    if (factor != 2.0 && !raft::InLongSuite()) continue;
     for (const int callers : {1, 7}) {
       ExpectThroughput({1, 1, callers}, factor);
       ExpectThroughput({100, 1, callers}, factor);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "gtest/gtest.h"
+#include "raft/testing/long_suite.h"
 #include "sim/scenario/mixed.h"
 #include "sim/scenario/parts.h"
 #include "sim/scenario/workloads.h"
@@ -214,8 +215,13 @@ TEST(ActorsTest, AScenarioFileRepeatsTheRun) {
 }
 
 // The seeds of `all` draw the faults of the narrower profiles, and aim them.
+std::vector<Profile> NamesProfiles() {
+  if (!raft::InLongSuite()) return {Profile::kAll};
+  return {Profile::kHealthy, Profile::kAll};
+}
+
 INSTANTIATE_TEST_SUITE_P(Profiles, NamesTest,
-                         testing::Values(Profile::kHealthy, Profile::kAll),
+                         testing::ValuesIn(NamesProfiles()),
                          [](const auto& info) {
                            return std::string(ToString(info.param));
                          });
@@ -365,15 +371,16 @@ TEST(NameWorldTest, WithoutTheSettingProxiesCauseTwoHolders) {
 }
 
 TEST(NameWorldTest, OneOfTwoHundredServes) {
+  const uint64_t seeds = raft::Shortened(3, 3);
   uint64_t served = 0;
-  for (uint64_t seed = 1; seed <= 3; ++seed) {
+  for (uint64_t seed = 1; seed <= seeds; ++seed) {
     Sums sums;
     RunWell(DrawWorld("race", {.seed = seed, .profile = Profile::kNet}), &sums);
     EXPECT_GT(sums["names_refused"], 50u);
     EXPECT_GT(sums["calls_replied"], 100u);
     served += sums["names_served"];
   }
-  EXPECT_GE(served, 3u);
+  EXPECT_GE(served, seeds);
 }
 
 TEST(NameWorldTest, OneNodeServesABackupThatIsRestoredEverywhere) {

@@ -4,6 +4,7 @@
 
 #include "gtest/gtest.h"
 #include "raft/storage/relabel.h"
+#include "raft/testing/long_suite.h"
 #include "registry/enrollment/applicant.h"
 #include "sim/scenario/parts.h"
 #include "sim/scenario/worlds.h"
@@ -18,7 +19,8 @@ SimulationResult SimulateRejoin(uint64_t seed) {
 
 TEST(RejoinWorldTest, SurvivesEveryKindOfFault) {
   std::map<std::string, uint64_t> counts;
-  for (uint64_t seed = 1; seed <= 100; ++seed) {
+  const uint64_t seeds = raft::Shortened(100, 4);
+  for (uint64_t seed = 1; seed <= seeds; ++seed) {
     const SimulationResult result = SimulateRejoin(seed);
     for (const Violation& violation : result.violations) {
       ADD_FAILURE() << "seed " << seed << ": " << violation.text;
@@ -32,7 +34,7 @@ TEST(RejoinWorldTest, SurvivesEveryKindOfFault) {
         "number_removed", "majority_lost", "power_cut_in_setup"}) {
     EXPECT_GT(counts[name], 0U) << name;
   }
-  EXPECT_GT(counts["enrollments"], 100U);
+  EXPECT_GT(counts["enrollments"], seeds);
 }
 
 // Founders start over, restart and get late hellos. A clone follows the
