@@ -12,20 +12,16 @@ import re
 import sys
 import urllib.parse
 from collections.abc import Iterator
-from typing import Any, NamedTuple
+from typing import Any
 
 SLOWEST = 20
-LINT = "//tools/lint"
+LINT = ":lint_batch"
+# The last line of a test's log; see timed.sh.
+CPU_TIME = re.compile(r"(?m)^CPU seconds: ([\d.]+) user, ([\d.]+) system$")
 # How unittest and GoogleTest count their skipped cases.
 SKIP_TOTAL = re.compile(r"(?m)^(?:(?:OK|FAILED) \(.*skipped=|\[  SKIPPED \] )(\d+)")
 
-
-class Step(NamedTuple):
-    """A build action or a test. Times are in seconds."""
-
-    name: str
-    start: float
-    duration: float
+Seconds = dict[str, float]  # for each action or test
 
 
 def json_lines(path: str) -> Iterator[dict[str, Any]]:
@@ -51,7 +47,7 @@ class Events:
         self.results: dict[str, str] = {}
         self.expected: set[str] = set()  # tests, and targets that did not build
         self.incompatible: set[str] = set()
-        self.tests: list[Step] = []
+        self.cpu: Seconds = collections.defaultdict(float)
         self.cached = 0
         self.skips: collections.Counter[tuple[str, str]] = collections.Counter()
         self.unread_logs = 0
@@ -77,12 +73,8 @@ class Events:
 
     def _add_shard(self, label: str, result: dict[str, Any]) -> None:
         execution = result.get("executionInfo", {})
-        if result.get("cachedLocally") or execution.get("cachedRemotely"):
-            self.cached += 1
-        else:
-            start = int(result.get("testAttemptStartMillisEpoch", 0)) / 1000
-            duration = int(result.get("testAttemptDurationMillis", 0)) / 1000
-            self.tests.append(Step(label, start, duration))
+        cached = bool(result.get("cachedLocally") or execution.get("cachedRemotely"))
+        self.cached += cached
         for output in result.get("testActionOutput", []):
             if output["name"] == "test.log":
                 uri = output.get("uri", "")
@@ -94,52 +86,49 @@ class Events:
                     self.unread_logs += 1
                 else:
                     self.skips.update((label, why) for why in skip_reasons(log))
+                    if not cached and (times := CPU_TIME.findall(log)):
+                        self.cpu[label] += sum(map(float, times[-1]))
 
 
-def build_actions(profile: str) -> list[Step]:
-    """Returns the actions in Bazel's profile, without their waits for a free core."""
+def action_durations(profile: str) -> Seconds:
+    """Reads the durations in Bazel's profile, without the waits for a free core."""
     try:
         events = json.loads(pathlib.Path(profile).read_bytes())["traceEvents"]
     except (OSError, ValueError) as error:
         print(f"cannot read {profile}: {error}")
-        return []
+        return {}
     waits: collections.Counter[tuple[int, str]] = collections.Counter()
     for event in events:
         if event.get("cat") == "action resource lock":
             waits[event["tid"], event["name"]] += event["dur"]
-    actions = []
+    durations: Seconds = collections.defaultdict(float)
     for event in events:
         name = event["name"]
-        if event.get("cat") == "action processing" and not name.startswith("Testing "):
+        if event.get("cat") == "action processing":
             wait = min(waits[event["tid"], name], event["dur"])
             waits[event["tid"], name] -= wait
-            start, duration = event["ts"] + wait, event["dur"] - wait
-            actions.append(Step(name, start / 1e6, duration / 1e6))
-    return actions
+            durations[name] += (event["dur"] - wait) / 1e6
+    return durations
 
 
-def elapsed(steps: list[Step]) -> float:
-    """Returns the time from the first start to the last end.
-
-    Gaps count too, because Bazel notes a test's start before it waits for a core.
-    """
-    first = min(step.start for step in steps)
-    return max(step.start + step.duration for step in steps) - first
+def print_largest(title: str, seconds: Seconds) -> None:
+    if seconds:
+        print(f"\n{title}:")
+    for name in sorted(seconds, key=lambda name: -seconds[name])[:SLOWEST]:
+        print(f"{seconds[name]:7.1f} s  {name}")
 
 
-def print_cost(activity: str, noun: str, steps: list[Step]) -> None:
-    if not steps:
-        print(f"\nBazel has recorded no times of {noun}.")
-        return
-    durations: dict[str, float] = collections.defaultdict(float)
-    for step in steps:  # Adds up the shards of a test.
-        durations[step.name] += step.duration
+def print_cpu(tests: Seconds, total: float | None) -> None:
+    """Whatever the tests and the linters have not used counts as compiling."""
+    linting = sum(tests[label] for label in tests if label.endswith(LINT))
+    testing = sum(tests.values()) - linting
+    compiling = "unknown"
+    if total is not None:
+        compiling = f"{(total - linting - testing) / 60:.1f}"
     print(
-        f"\n{activity} took {elapsed(steps) / 60:.1f} minutes. The durations of "
-        f"the {noun} add up to {sum(durations.values()) / 60:.1f} minutes."
+        f"\nCPU minutes: compiling {compiling}, linting {linting / 60:.1f}, "
+        f"testing {testing / 60:.1f}"
     )
-    for name in sorted(durations, key=lambda name: -durations[name])[:SLOWEST]:
-        print(f"{durations[name]:7.1f} s  {name}")
 
 
 def print_verdict(events: Events, bazel_status: int) -> bool:
@@ -152,7 +141,8 @@ def print_verdict(events: Events, bazel_status: int) -> bool:
             print(f"FLAKY: {label}")
     for label in sorted(failed):
         print(f"FAILED: {label} ({results.get(label, 'not built or not run')})")
-    failures = len(failed) or int(bazel_status != 0 or not passed - {LINT})
+    tested = any(not label.endswith(LINT) for label in passed)
+    failures = len(failed) or int(bazel_status != 0 or not tested)
     print(f"{len(passed)} passed, {failures} failed")
     return failures == 0
 
@@ -160,26 +150,30 @@ def print_verdict(events: Events, bazel_status: int) -> bool:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("events", help="the build events of `bazel test`, as JSON")
-    parser.add_argument("profile", help="the profile of the command that compiled")
+    parser.add_argument("profile", help="the profile of `bazel test`")
     parser.add_argument("status", type=int, help="the exit status of `bazel test`")
-    parser.add_argument("lint", choices=["PASSED", "FAILED", "skipped"])
+    parser.add_argument("--cpu_seconds", type=int, help="what Bazel has used in all")
+    parser.add_argument(
+        "--other_configuration",
+        action="store_true",
+        help="allow targets that this configuration cannot build",
+    )
     args = parser.parse_args()
 
     events = Events(args.events)
-    print_cost("Compiling", "actions", build_actions(args.profile))
-    print_cost("Testing", "tests", events.tests)
+    print_largest("The longest actions and tests", action_durations(args.profile))
+    print_largest("The tests that used the most CPU time", events.cpu)
+    print_cpu(events.cpu, args.cpu_seconds)
     print(f"Test results from a cache: {events.cached}")
     unread = f", not counting {events.unread_logs} logs" if events.unread_logs else ""
     print(f"\nSkipped cases: {events.skips.total()}{unread}")
     for (label, reason), count in sorted(events.skips.items()):
         print(f"{count:7}  {label}: {reason}")
-    if args.lint == "skipped":  # Only the default configuration must run every target.
+    if args.other_configuration:
         for label in sorted(events.incompatible):
             print(f"Not run in this configuration: {label}")
             events.expected.discard(label)
             events.results.pop(label, None)
-    else:
-        events.results[LINT] = args.lint
     print()
     sys.exit(0 if print_verdict(events, args.status) else 1)
 

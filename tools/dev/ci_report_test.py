@@ -20,13 +20,11 @@ class ReportTest(unittest.TestCase):
     def declare(self, label):
         self.event("targetConfigured", label, configured={"targetKind": "a_test rule"})
 
-    def add_test(self, label, status="PASSED", start=0, seconds=1, log="", **more):
+    def add_test(self, label, status="PASSED", log="", **more):
         path = self.directory / f"log {len(self.events)}"
         path.write_text(log)
         self.declare(label)
         result = {
-            "testAttemptStartMillisEpoch": str(start * 1000),
-            "testAttemptDurationMillis": str(seconds * 1000),
             "testActionOutput": [{"name": "test.log", "uri": path.as_uri()}],
         }
         self.event("testResult", label, testResult=result | more)
@@ -36,51 +34,65 @@ class ReportTest(unittest.TestCase):
         action = dict(cat=category, name=name, tid=1, ts=0, dur=seconds * 1e6)
         self.profile.append(action)
 
-    def report(self, passed, failed, status=0, lint="skipped"):
+    def report(self, passed, failed, *flags, status=0):
         events, profile = self.directory / "events", self.directory / "profile"
         events.write_text(self.events)
         profile.write_text(json.dumps({"traceEvents": self.profile}))
         command = [sys.executable, "tools/dev/ci_report.py", events, profile]
-        command += [str(status), lint]
+        command += [str(status), *flags]
         done = subprocess.run(command, capture_output=True, text=True)
         self.assertEqual((done.returncode, done.stderr), (int(failed > 0), ""))
         self.assertRegex(done.stdout, rf"\n{passed} passed, {failed} failed\n\Z")
         return done.stdout
 
     def test_a_run_passes_only_if_everything_has_passed(self):
-        self.assertIn("no times of actions", self.report(0, 1))
-        self.report(1, 1, lint="PASSED")
+        self.report(0, 1)
+        self.add_test("//a:lint_batch")
+        self.report(1, 1)
         self.add_test("//a")
-        self.report(2, 0, lint="PASSED")
-        self.report(1, 1, lint="FAILED")
-        self.report(1, 1, status=8)
+        self.report(2, 0)
+        self.report(2, 1, status=8)
         self.add_test("//b", "TIMEOUT")
         self.declare("//never_run")
         self.event("targetCompleted", "//library", completed={})
         self.event("testSummary", "//never_run", aborted={})
         self.events += '{"id": {"testS'
-        self.assertIn("FAILED: //b (TIMEOUT)", self.report(1, 3))
+        self.assertIn("FAILED: //b (TIMEOUT)", self.report(2, 3))
 
     def test_only_another_configuration_may_omit_a_target(self):
         self.add_test("//a")
         self.declare("//b")
         self.event("targetCompleted", "//b", aborted={"reason": "SKIPPED"})
-        self.assertIn("Not run in this configuration: //b", self.report(1, 0))
-        self.report(2, 1, lint="PASSED")
+        report = self.report(1, 0, "--other_configuration")
+        self.assertIn("Not run in this configuration: //b", report)
+        self.report(1, 1)
 
     def test_shards_add_up_and_cached_results_cost_nothing(self):
-        self.add_test("//a", start=60, seconds=120)
-        self.add_test("//a", start=240, seconds=120)
-        self.add_test("//b", seconds=600, cachedLocally=True)
-        self.add_test("//c", seconds=600, executionInfo={"cachedRemotely": True})
-        expected = r"Testing took 5.0 .* 4.0 minutes.\n +240.0 s  //a\n.*cache: 2\n"
-        self.assertRegex(self.report(3, 0), expected)
+        log = "CPU seconds: 100.000 user, 20.000 system\n"
+        self.add_test("//a", log=log)
+        self.add_test("//a", log=log)
+        self.add_test("//a:lint_batch", log=log)
+        self.add_test("//b", log=log, cachedLocally=True)
+        self.add_test("//c", log=log, executionInfo={"cachedRemotely": True})
+        self.assertIn(
+            "  240.0 s  //a\n  120.0 s  //a:lint_batch\n\n"
+            "CPU minutes: compiling 9.0, linting 2.0, testing 4.0\n"
+            "Test results from a cache: 2\n",
+            self.report(4, 0, "--cpu_seconds=900"),
+        )
+        self.assertIn("compiling unknown,", self.report(4, 0))
 
-    def test_the_slowest_actions_exclude_waits_and_tests(self):
+    def test_the_wrapper_reports_a_time_and_keeps_the_exit_status(self):
+        command = ["tools/dev/timed.sh", "sh", "-c", "printf unfinished >&2; exit 3"]
+        done = subprocess.run(command, capture_output=True, text=True)
+        self.assertEqual(done.returncode, 3)
+        self.add_test("//a", log=done.stderr)
+        self.assertIn(" s  //a\n", self.report(1, 0))
+
+    def test_the_longest_actions_exclude_waits(self):
         for seconds in range(1, 31):
             self.add_action(f"Compiling {seconds}.cc", seconds)
         self.add_action("Compiling 30.cc", 29, "action resource lock")
-        self.add_action("Testing //a", 99)
         rows = [row for row in self.report(0, 1).splitlines() if " s  " in row]
         expected = [f"   {n}.0 s  Compiling {n}.cc" for n in range(29, 9, -1)]
         self.assertEqual(rows, expected)

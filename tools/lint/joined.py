@@ -2,7 +2,7 @@
 
 The sources of a target instantiate much the same templates, and are compiled as one
 unit anyway (tools/unity_build). Together they take clang-tidy a third of the time.
-Each run also takes a second to start, so the targets of a directory are joined too.
+Each run also takes seconds to start, so the targets of a directory are joined too.
 """
 
 import collections
@@ -28,29 +28,23 @@ def has_unused_name(text: str) -> bool:
     return any((one or other) not in used for one, other in DECLARED.findall(text))
 
 
-def groups(objects: dict[str, str], texts: dict[str, str]) -> list[list[str]]:
-    """The sources of each target, by their object files; the longest groups first."""
+def groups(target_of: dict[str, int], texts: dict[str, str]) -> list[list[str]]:
+    """The sources of each target."""
     found = collections.defaultdict(list)
     for name, text in texts.items():
-        target = os.path.dirname(objects[name])
-        found[name if has_unused_name(text) else target].append(name)
-    return sorted(found.values(), key=lambda names: -sum(len(texts[n]) for n in names))
+        found[name if has_unused_name(text) else target_of[name]].append(name)
+    return list(found.values())
 
 
-def batches(
-    targets: list[list[str]], texts: dict[str, str], flags: dict[str, list[str]]
-) -> list[list[list[str]]]:
+def batches(targets: list[list[str]], texts: dict[str, str]) -> list[list[list[str]]]:
     """The targets of each directory, with the tests last.
 
-    A target stays apart if its macros, or -D and -I `flags` that only it has, could
-    change the headers that the others include.
+    A target stays apart if its macros could change the headers that the others include.
     """
-    uses = collections.Counter(flag for names in targets for flag in flags[names[0]])
     found = collections.defaultdict(list)
     for names in targets:
         apart = any(has_unused_name(texts[n]) for n in names)
         apart |= any(word in texts[n] for n in names for word in CLASHING)
-        apart |= any(uses[flag] == 1 for flag in flags[names[0]])
         found[names[0] if apart else os.path.dirname(names[0])].append(names)
     return [sorted(batch, key=is_test) for batch in found.values()]
 
@@ -60,7 +54,9 @@ def is_test(names: list[str]) -> bool:
 
 
 def batch_text(batch: list[list[str]], texts: dict[str, str]) -> str:
-    """Joins several targets. Each keeps its own `main`, and each test its own names."""
+    """Joins targets. Each keeps its own `main`, and each test its own names."""
+    if len(batch) == 1:
+        return "".join(texts[name] for name in batch[0])
     parts = []
     for number, names in enumerate(batch):
         text = "".join(texts[name] for name in names)

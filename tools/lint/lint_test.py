@@ -1,9 +1,12 @@
 """Which files are linted, and with what."""
 
+import contextlib
 import pathlib
+import subprocess
 import tempfile
 import unittest
 
+import batches
 import joined
 import lint
 
@@ -11,44 +14,29 @@ import lint
 class LintTest(unittest.TestCase):
     def test_only_sources_that_are_new(self):
         files = ["raft/new.cc", "raft/old.cc", "README.md", "tools/new.py"]
-        exempted = lint.exempt("# why\nraft/old.cc\n\n")
         self.assertEqual(
-            lint.chosen(files, exempted, []), ["raft/new.cc", "tools/new.py"]
-        )
-        self.assertEqual(
-            lint.chosen(files, exempted, ["tools/new.py", "raft/old.cc"]),
-            ["tools/new.py"],
+            lint.linted(files, {"raft/old.cc"}), ["raft/new.cc", "tools/new.py"]
         )
 
     def test_tests_are_linted_but_not_typed(self):
         def names(file):
-            return [words[2] for _, words in lint.commands([file])]
+            return [words[2] for words in lint.commands([file])]
 
         self.assertEqual(names("tools/x.py"), ["flake8", "mypy"])
         self.assertEqual(names("tools/x_test.py"), ["flake8"])
 
     def test_mypy_gets_one_directory_at_a_time(self):
         files = ["a/x.py", "a/y/x.py", "a/z.py"]
-        runs = [words[4:] for _, words in lint.commands(files)]
+        runs = [words[5:] for words in lint.commands(files)]
         self.assertEqual(runs, [files, ["a/x.py", "a/z.py"], ["a/y/x.py"]])
 
-    def test_the_flags_of_the_compiler(self):
-        entry = {
-            "file": "raft/new.cc",
-            "arguments": ["gcc", "-std=c++23", "-c", "raft/new.cc"],
-        }
-        folder, words = lint.tidy_command(entry)
-        self.assertEqual(folder, str(lint.ROOT))
-        flags = " ".join(words[words.index("--") + 1 :])
-        self.assertRegex(flags, r"^--gcc-install-dir=/\S+ -std=c\+\+23 -Wno-\S+$")
-
     def test_what_a_linter_says_is_kept(self):
-        self.assertEqual(lint.complaints([("/", ["true"])]), "")
-        said = lint.complaints([("/", ["sh", "-c", "echo bad; exit 1"])])
+        self.assertEqual(lint.complaints(["true"]), "")
+        said = lint.complaints(["sh", "-c", "echo bad; exit 1"])
         self.assertIn("bad", said)
 
     def test_the_sources_of_a_target_are_joined(self):
-        objects = {"a.cc": "x/a.o", "b.cc": "x/b.o", "c.cc": "x/c.o", "d.cc": "y/d.o"}
+        targets = {"a.cc": 1, "b.cc": 1, "c.cc": 1, "d.cc": 2}
         texts = {
             "a.cc": "using raft::Index;\nIndex first;\n",
             "b.cc": "int b;\n",
@@ -56,7 +44,7 @@ class LintTest(unittest.TestCase):
             "d.cc": "int d;\n",
         }
         self.assertEqual(
-            sorted(joined.groups(objects, texts)),
+            sorted(joined.groups(targets, texts)),
             [["a.cc", "b.cc"], ["c.cc"], ["d.cc"]],
         )
         self.assertTrue(joined.has_unused_name("namespace fs = std::filesystem;\n"))
@@ -68,13 +56,11 @@ class LintTest(unittest.TestCase):
         texts = {
             "a/x_test.cc": own,
             "a/x.cc": "int main() {\n}",
-            "a/flag.cc": "",
             "a/macro.cc": "\n#define X\n",
             "b/x.cc": "",
         }
-        flags = dict.fromkeys(texts, ["-Iall"]) | {"a/flag.cc": ["-Iown"]}
-        first, *others = joined.batches([[name] for name in texts], texts, flags)
-        self.assertEqual(others, [[["a/flag.cc"]], [["a/macro.cc"]], [["b/x.cc"]]])
+        first, *others = joined.batches([[name] for name in texts], texts)
+        self.assertEqual(others, [[["a/macro.cc"]], [["b/x.cc"]]])
         self.assertEqual(
             joined.batch_text(first, texts),
             "namespace main0 {\nint main() {\nreturn 0; }}"
@@ -82,24 +68,72 @@ class LintTest(unittest.TestCase):
         )
 
     def test_a_complaint_is_traced_to_its_source(self):
-        def tidy(texts):
-            with tempfile.TemporaryDirectory() as folder:
-                for name, text in texts.items():
-                    pathlib.Path(folder, name).write_text(text)
-                # Refuses a file in which "x" stands twice.
-                check = ["sh", "-c", '! grep x.*x "$0"']
-                alone = {name: (folder, [*check, name]) for name in texts}
-                said = lint.tidy_group(alone, "".join(texts.values()), [])
-            return [name for name, text in said.items() if text]
+        def check(path, flags):  # Refuses a file in which "x" stands twice.
+            return path if pathlib.Path(path).read_text().count("x") > 1 else ""
 
-        self.assertEqual(tidy({"a.cc": "x", "b.cc": "y"}), [])
-        self.assertEqual(tidy({"a.cc": "y", "b.cc": "xx"}), ["b.cc"])
-        self.assertEqual(tidy({"a.cc": "x", "b.cc": "x"}), [], "only together")
+        def tidy(*texts):
+            names = ["a.cc", "b.cc", "c.cc"]
+            for name, text in zip(names, texts):
+                pathlib.Path(name).write_text(text)
+            flags = dict.fromkeys(names, [])
+            return lint.tidy_joined([names[:2], names[2:]], flags, check)
 
-    def test_clashing_precompiled_header_does_not_split_a_group(self):
-        check = ["sh", "-c", 'test $# = 0 && test "$0" != a.cc', "a.cc"]
-        alone = {"a.cc": ("/", check), "b.cc": ("/", ["false"])}
-        self.assertEqual(lint.tidy_group(alone, "", ["-include-pch"]), {})
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.enterContext(contextlib.chdir(folder))
+        self.assertEqual(tidy("x", "y", "z"), "")
+        self.assertEqual(tidy("y", "xx", "xx"), "b.ccc.cc")
+        self.assertEqual(tidy("x", "x", "x"), "", "only together")
+
+
+class BatchesTest(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.write(batches.EXEMPT, "a/old.cc\n")
+        for name in "BUILD.bazel", "a/BUILD.bazel", "a/x.cc", "a/old.cc", "a/b/x.py":
+            self.write(name, name)
+        self.git("init")
+        self.commit()
+
+    def write(self, name, text=""):
+        (self.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.root / name).write_text(text)
+
+    def git(self, *words):
+        author = ["-c", "user.name=test", "-c", "user.email=test@localhost"]
+        command = ["git", *author, *words]
+        subprocess.run(command, cwd=self.root, check=True, capture_output=True)
+
+    def commit(self):
+        self.git("add", ".")
+        self.git("commit", "-m", "A change")
+
+    def changed(self, release="HEAD"):
+        files = batches.changed_files(self.root, release)
+        return sorted(lint.linted(files, lint.exempt(self.root)))
+
+    def test_committed_edited_and_new_files_have_changed(self):
+        self.assertEqual(self.changed(), [])
+        self.git("mv", "a/x.cc", "a/y.cc")
+        self.commit()
+        self.write("a/b/x.py")
+        self.write("a/old.cc")
+        self.write("a/n\u00e9w file.h")
+        self.assertEqual(
+            self.changed("HEAD~"), ["a/b/x.py", "a/n\u00e9w file.h", "a/y.cc"]
+        )
+
+    def test_a_file_that_is_no_longer_exempt_has_changed(self):
+        self.write(batches.EXEMPT)
+        self.assertEqual(self.changed(), ["a/old.cc"])
+
+    def test_everything_is_linted_without_the_release_or_with_new_rules(self):
+        self.assertEqual(self.changed("0123abcd"), ["a/b/x.py", "a/x.cc"])
+        self.write(".clang-tidy")
+        self.assertEqual(self.changed(), ["a/b/x.py", "a/x.cc"])
+
+    def test_a_file_belongs_to_the_nearest_package(self):
+        self.assertEqual(batches.label(self.root, "a/b/x.py"), "//a:lint_batch")
+        self.assertEqual(batches.label(self.root, "c/x.py"), "//:lint_batch")
 
 
 if __name__ == "__main__":

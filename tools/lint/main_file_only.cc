@@ -1,21 +1,54 @@
 // A plugin of clang-tidy: its checks look at the file that is linted, and not
 // at what that file includes. clang-tidy says nothing about headers in any
-// case, but spends two thirds of its time on them.
+// case, but would spend nearly all of its time on them.
+#include <memory>
+#include <string>
 #include <vector>
 
 #include "clang-tidy/ClangTidyCheck.h"
 #include "clang-tidy/ClangTidyModule.h"
-#include "clang-tidy/ClangTidyModuleRegistry.h"
+#include "clang/AST/ASTConsumer.h"
 #include "clang/AST/ASTContext.h"
 #include "clang/ASTMatchers/ASTMatchFinder.h"
 #include "clang/ASTMatchers/ASTMatchers.h"
 #include "clang/Basic/SourceManager.h"
+#include "clang/Frontend/CompilerInstance.h"
+#include "clang/Frontend/FrontendPluginRegistry.h"
 
 namespace raregistry::tools {
 namespace {
 
 namespace matchers = clang::ast_matchers;
 using clang::tidy::ClangTidyCheck;
+
+// A test is a macro of gtest: what counts is where it is used.
+bool IsInMainFile(const clang::Decl& decl) {
+  const clang::SourceManager& sources = decl.getASTContext().getSourceManager();
+  return sources.isInMainFile(sources.getExpansionLoc(decl.getLocation()));
+}
+
+// Keeps the parser out of the bodies of included functions. It still reads the
+// bodies that it needs for constants and for deduced return types.
+class SkipIncludedBodies : public clang::PluginASTAction {
+  struct Consumer : clang::ASTConsumer {
+    bool shouldSkipFunctionBody(clang::Decl* decl) override {
+      return !IsInMainFile(*decl);
+    }
+  };
+
+  std::unique_ptr<clang::ASTConsumer> CreateASTConsumer(
+      clang::CompilerInstance& compiler, llvm::StringRef) override {
+    compiler.getFrontendOpts().SkipFunctionBodies = true;
+    return std::make_unique<Consumer>();
+  }
+
+  bool ParseArgs(const clang::CompilerInstance&,
+                 const std::vector<std::string>&) override {
+    return true;
+  }
+
+  ActionType getActionType() override { return AddBeforeMainAction; }
+};
 
 class MainFileOnly : public ClangTidyCheck {
  public:
@@ -28,14 +61,10 @@ class MainFileOnly : public ClangTidyCheck {
   }
 
   void check(const matchers::MatchFinder::MatchResult& result) override {
-    const clang::SourceManager& sources = *result.SourceManager;
     std::vector<clang::Decl*> own;
-    // Without those of a precompiled header, which would all be read for this.
     for (clang::Decl* decl :
-         result.Context->getTranslationUnitDecl()->noload_decls()) {
-      // A test is a macro of gtest: what counts is where it is used.
-      const auto place = sources.getExpansionLoc(decl->getLocation());
-      if (sources.isInMainFile(place)) own.push_back(decl);
+         result.Context->getTranslationUnitDecl()->decls()) {
+      if (IsInMainFile(*decl)) own.push_back(decl);
     }
     result.Context->setTraversalScope(own);
   }
@@ -51,6 +80,8 @@ class Module : public clang::tidy::ClangTidyModule {
 
 const clang::tidy::ClangTidyModuleRegistry::Add<Module> kModule("raregistry",
                                                                 "");
+const clang::FrontendPluginRegistry::Add<SkipIncludedBodies> kAction(
+    "raregistry", "");
 
 }  // namespace
 }  // namespace raregistry::tools
