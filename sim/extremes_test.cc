@@ -168,9 +168,8 @@ TEST(ExtremesTest, EveryWorldReachesThem) {
     // The rules of `neighbors` allow no faults, and the members of `incidents`
     // never change.
     if (world.has_programs && world.then.empty()) continue;
-    if (!raft::InLongSuite() && world.name != kClusterWorld &&
-        world.name != "names")
-      continue;
+    const bool basic = world.name == kClusterWorld || world.name == "names";
+    if (!basic && !raft::InLongSuite()) continue;
     SCOPED_TRACE(world.name);
     NameSet missing = {"learner_turns", "leaders_after_snapshot"};
     if (!world.has_programs) {

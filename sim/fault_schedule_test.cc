@@ -30,6 +30,7 @@ TEST_P(FaultScheduleTest, AnyIsSurvived) {
   for (const Fault& kind : GeneratedFaultKinds(GetParam())) {
     missing.insert(NameOf(kind));
   }
+  const size_t kinds = missing.size();
   int cases = 0;
   const auto survives = [&](const Scenario& scenario) {
     const SimulationResult result = Simulate(scenario);
@@ -43,6 +44,7 @@ TEST_P(FaultScheduleTest, AnyIsSurvived) {
   };
   ASSERT_TRUE(HoldsForAll([] { return *AnyScenario(GetParam()); }, survives,
                           /*cost=*/raft::InLongSuite() ? 1 : 4));
+  EXPECT_LE(missing.size(), kinds / 2) << "Most faults never struck.";
   if (cases >= rc::detail::TestParams().maxSuccess) {
     EXPECT_THAT(missing, testing::IsEmpty()) << "These faults never struck.";
   }
