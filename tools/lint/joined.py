@@ -15,7 +15,7 @@ MAIN = re.compile(r"(^int main\(.*?)^\}$", re.M | re.S)
 NO_CODE = re.compile(r'//.*|#include.*|"[^"\n]*"')
 # A source with one of these clashes with its neighbors, and a batch that fails is
 # linted again, target by target.
-CLASHING = ("\n#define", "<linux/tcp.h>", "LLVMFuzzerTestOneInput")
+CLASHING = ("\n#define", "<linux/tcp.h>", "LLVMFuzzerTestOneInput", "grow_headers.py")
 
 
 def has_unused_name(text: str) -> bool:

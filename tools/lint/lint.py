@@ -29,6 +29,7 @@ CLANG_FLAGS = [
     "-DNDEBUG",
     "-Wno-deprecated-declarations",  # for RapidCheck, as in .bazelrc
     # The use may be in a function body that the plugin has skipped.
+    "-Wno-unused-const-variable",
     "-Wno-unused-function",
     "-Wno-unused-private-field",
     # With modules, which C++20 turns on, clang-tidy preprocesses every header twice.
@@ -80,7 +81,9 @@ def complaints(command: list[str]) -> str:
     )
     if done.returncode == 0:
         return ""
-    return done.stdout or f"{command} exited with {done.returncode}\n"
+    # clang-tidy prints absolute paths, and Bazel deletes this directory afterward.
+    said = done.stdout.replace(os.getcwd() + "/", "")
+    return said or f"{command} exited with {done.returncode}\n"
 
 
 def tidy(path: str, flags: list[str]) -> str:

@@ -32,8 +32,8 @@ class LintTest(unittest.TestCase):
 
     def test_what_a_linter_says_is_kept(self):
         self.assertEqual(lint.complaints(["true"]), "")
-        said = lint.complaints(["sh", "-c", "echo bad; exit 1"])
-        self.assertIn("bad", said)
+        said = lint.complaints(["sh", "-c", "echo $(pwd -P)/a.cc: bad; exit 1"])
+        self.assertEqual(said, "a.cc: bad\n")
 
     def test_the_sources_of_a_target_are_joined(self):
         targets = {"a.cc": 1, "b.cc": 1, "c.cc": 1, "d.cc": 2}
