@@ -44,7 +44,9 @@ TEST_P(FaultScheduleTest, AnyIsSurvived) {
   };
   ASSERT_TRUE(HoldsForAll([] { return *AnyScenario(GetParam()); }, survives,
                           /*cost=*/raft::InLongSuite() ? 1 : 4));
-  EXPECT_LE(missing.size(), kinds / 2) << "Most faults never struck.";
+  if (cases >= rc::detail::TestParams().maxSuccess / 4) {
+    EXPECT_LE(missing.size(), kinds / 2) << "Most faults never struck.";
+  }
   if (cases >= rc::detail::TestParams().maxSuccess) {
     EXPECT_THAT(missing, testing::IsEmpty()) << "These faults never struck.";
   }

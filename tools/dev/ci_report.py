@@ -119,7 +119,7 @@ def print_largest(title: str, seconds: Seconds) -> None:
 
 
 def print_cpu(tests: Seconds, total: float | None) -> None:
-    """Compiling is all that the tests and linters have not used, including Bazel."""
+    """All other CPU time, including Bazel's own, counts as compiling."""
     linting = sum(tests[label] for label in tests if label.endswith(LINT))
     testing = sum(tests.values()) - linting
     compiling = "unknown"

@@ -14,8 +14,8 @@ UNNAMED = re.compile(r"^namespace \{$.*?^\}  // namespace$", re.M | re.S)
 MAIN = re.compile(r"(^int main\(.*?)^\}$", re.M | re.S)
 NO_CODE = re.compile(r'//.*|#include.*|"[^"\n]*"')
 # A source with one of these clashes with its neighbors, and a batch that fails is
-# linted again, target by target.
-CLASHING = ("\n#define", "<linux/tcp.h>", "LLVMFuzzerTestOneInput", "grow_headers.py")
+# linted again, target by target. GrownTest has its own copy of the public headers.
+CLASHING = ("\n#define", "<linux/tcp.h>", "LLVMFuzzerTestOneInput", "GrownTest")
 
 
 def has_unused_name(text: str) -> bool:
