@@ -85,7 +85,7 @@ def _parser() -> argparse.ArgumentParser:
         epilog=f"sections:\n{sections}\nexamples:\n"
         "  benchmark --peers --etcd=/opt/etcd/etcd --large > results.md\n"
         "  benchmark --only=writes,lookups --rounds=11\n"
-        "  benchmark --only=release --baseline=121344c",
+        "  benchmark --only=release --baseline=last",
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     add = parser.add_argument_group("measurements").add_argument
@@ -117,9 +117,8 @@ def _parser() -> argparse.ArgumentParser:
     add(
         "--baseline",
         metavar="RELEASE",
-        help="add the section `release`, which compares this build with RELEASE: a "
-        "commit hash from testdata/released/README.md, or the path of a "
-        "registryd",
+        help="add the section `release`, which compares this build with RELEASE: "
+        "`last` for the last release, or the path of a registryd",
     )
     add("--peers", action="store_true", help="also run etcd, Redis and Erlang")
     add("--etcd", type=_path, metavar="PATH", help="run this etcd, 3.5 or later")
@@ -184,8 +183,7 @@ def _find_release(name: str, binaries: pathlib.Path) -> pathlib.Path:
         if path.is_file() and os.access(path, os.X_OK):
             return path
     raise BenchmarkError(
-        f"the baseline {name} was not found; pass a commit that "
-        "testdata/released/README.md lists, or the path of a registryd"
+        f"the baseline {name} was not found; pass `last`, or the path of a registryd"
     )
 
 

@@ -103,7 +103,7 @@ class Deployment(Cluster):
             config += "heartbeat_ms = 20\nelection_ms = 150\n"
         self.extra_config = config
         super().__init__(
-            self.registryd, registryctl, config, released=baseline, size=size
+            self.registryd, registryctl, config, size=size
         )
         self.ctl("create", REGISTRY, "--kind=unique")
 

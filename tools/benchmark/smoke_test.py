@@ -114,9 +114,9 @@ class SmokeTest(unittest.TestCase):
             rows = re.findall(rf"{result} \| {baseline}: {POSITIVE}", output)
             self.assertEqual(len(rows), 2, output)
 
-    def test_accounts_and_the_first_release(self) -> None:
-        skip.release("testdata/released/bc9533e/registryd")
-        output = self.finish(self.start("--only=accounts", "--baseline=bc9533e"), 0)
+    def test_accounts_and_the_last_release(self) -> None:
+        skip.release()
+        output = self.finish(self.start("--only=accounts", "--baseline=last"), 0)
         self.assertRegex(output, rf"Lookups/s.* release: {POSITIVE}")
         self.assert_rates_have_costs(output, at_least=3)
 

@@ -93,7 +93,7 @@ std::vector<std::string> LocalCluster::Command(size_t node) const {
   std::vector<std::string> argv = {nodes_[node].registryd};
   for (std::string& flag : IdentityFlags(node)) argv.push_back(std::move(flag));
   // No earlier cluster had its token.
-  if (!options_.released) argv.emplace_back("--founding_wait_ms=0");
+  argv.emplace_back("--founding_wait_ms=0");
   if (options_.http) argv.push_back("--http_listen=" + http_address(node));
   argv.insert(argv.end(), options_.flags.begin(), options_.flags.end());
   return argv;

@@ -22,8 +22,7 @@ struct LocalClusterOptions {
   size_t joiners = 0;              // further ones, formatted to be let in later
   std::vector<std::string> flags;  // further ones, for every node
   bool dies_with_parent = true;
-  bool released = false;  // `registryd` may be of an earlier release
-  bool http = false;      // whether the nodes serve HTTP
+  bool http = false;  // whether the nodes serve HTTP
 };
 
 // Nodes are counted from 0 here; node 0 is n1.

@@ -14,7 +14,6 @@
 #include "net/server/posix_vfs.h"
 #include "raft/storage/format/identity.h"
 #include "raft/storage/wal_recovery.h"
-#include "raft/testing/skip.h"
 #include "registry/state/state_machine.h"
 #include "tools/common/local_cluster.h"
 #include "tools/load/judged_load.h"
@@ -37,14 +36,10 @@ uint64_t NumberAfter(const std::string& label, const std::string& text) {
 
 class LostMajorityTest : public testing::Test {
  protected:
-  void Run(const std::string& registryd, size_t nodes) {
-    if (registryd != kCurrent) {
-      TEST_NEEDS_RELEASE(registryd);
-    }
-    cluster_ = LocalCluster::Create({.registryd = registryd,
+  void Run(size_t nodes) {
+    cluster_ = LocalCluster::Create({.registryd = kCurrent,
                                      .folder = directory_.path(),
-                                     .nodes = nodes,
-                                     .released = registryd != kCurrent})
+                                     .nodes = nodes})
                    .value();
     ASSERT_TRUE(cluster_->StartAll().ok());
     net::EventLoop loop;
@@ -75,7 +70,6 @@ class LostMajorityTest : public testing::Test {
 
  private:
   std::string Registryd(size_t node, const std::vector<std::string>& words) {
-    cluster_->SetProgram(node, kCurrent);
     std::vector<std::string> argv = cluster_->Command(node);
     argv.insert(argv.end(), words.begin(), words.end());
     return OutputOf(argv);
@@ -112,14 +106,8 @@ class LostMajorityTest : public testing::Test {
   std::unique_ptr<LocalCluster> cluster_;
 };
 
-TEST_F(LostMajorityTest, TwoOfThree) { Run(kCurrent, 3); }
-TEST_F(LostMajorityTest, ThreeOfFive) { Run(kCurrent, 5); }
-TEST_F(LostMajorityTest, OfBc9533e) {
-  Run("testdata/released/bc9533e/registryd", 3);
-}
-TEST_F(LostMajorityTest, OfFc3cf09) {
-  Run("testdata/released/fc3cf09/registryd", 3);
-}
+TEST_F(LostMajorityTest, TwoOfThree) { Run(3); }
+TEST_F(LostMajorityTest, ThreeOfFive) { Run(5); }
 
 // The member must be stopped, and its Raft log must begin with the first entry.
 std::string DigestAt(const std::string& dir, raft::Index index) {

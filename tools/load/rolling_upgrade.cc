@@ -300,8 +300,7 @@ absl::Status UpgradeRun::Start() {
   auto cluster = LocalCluster::Create({.registryd = options_.old_registryd,
                                        .folder = directory_.path(),
                                        .nodes = kNodes,
-                                       .flags = {"--snapshot_mib=1"},
-                                       .released = true});
+                                       .flags = {"--snapshot_mib=1"}});
   if (!cluster.ok()) return cluster.status();
   cluster_ = *std::move(cluster);
   absl::Status started = cluster_->StartAll();

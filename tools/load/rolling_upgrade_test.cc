@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "gtest/gtest.h"
 #include "raft/base/version.h"
+#include "raft/testing/skip.h"
 
 namespace raregistry::tools {
 namespace {
@@ -48,6 +49,20 @@ TEST(RollingUpgrade, LosesNothingAndRaisesTheVersionAtItsEnd) {
   EXPECT_GE(report->mixed_entries, kEntries);
   EXPECT_GE(report->states_compared, 5u);  // after each replacement
   EXPECT_EQ(report->before, raft::kFirstVersion);
+  EXPECT_EQ(report->after, raft::kNewestVersion);
+}
+
+TEST(RollingUpgrade, FromTheLastRelease) {
+  constexpr char kReleased[] = "testdata/released/last/registryd";
+  TEST_NEEDS_RELEASE(kReleased);
+  const auto report = RunRollingUpgrade({.old_registryd = kReleased,
+                                         .new_registryd = kRegistryd,
+                                         .entries = 5000,
+                                         .verbose = true});
+  ASSERT_TRUE(report.ok()) << report.status();
+  EXPECT_GE(report->mixed_entries, 5000u);
+  EXPECT_GE(report->states_compared, 5u);
+  EXPECT_EQ(report->before, raft::Version(6));
   EXPECT_EQ(report->after, raft::kNewestVersion);
 }
 

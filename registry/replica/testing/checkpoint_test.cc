@@ -119,7 +119,7 @@ void ExpectExactReplays(const std::string& release) {
 }
 
 TEST(CheckpointTest, RecordingsOfReleasesReplayExactly) {
-  for (const std::string release : {"1.5", "1.6", "1.7"}) {
+  for (const std::string release : {"1.5", "1.6", "1.7", "1.8"}) {
     SCOPED_TRACE(release);
     ExpectExactReplays(release);
   }

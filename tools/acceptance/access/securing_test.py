@@ -5,22 +5,20 @@ No call may fail on the way. The programs are found below the working directory.
 
 import json
 import shutil
-import signal
 import subprocess
 import tempfile
 import threading
 import unittest
 
-import skip
 from cluster import REGISTRYCTL, REGISTRYD, Cluster, until
 
 
 class Load(threading.Thread):
     """One program holds a counter all the time, and others add to it."""
 
-    def __init__(self, registryctl, members, *flags):
+    def __init__(self, members, *flags):
         super().__init__(daemon=True)
-        self.words = [registryctl, f"--endpoints={members.endpoints}", *flags]
+        self.words = [REGISTRYCTL, f"--endpoints={members.endpoints}", *flags]
         self.added, self.failures, self.ends = 0, [], threading.Event()
         members.ctl("create", "counters", "--kind=unique")
         self.holder = subprocess.Popen(
@@ -63,13 +61,13 @@ class SecuringTest(unittest.TestCase):
             f"peer_tls = {self.tls}/{directory}\nclient_tls = {self.tls}/{directory}\n"
         )
 
-    def cluster(self, more="", registryd=REGISTRYD):
-        self.members = Cluster(registryd, REGISTRYCTL, more, registryd != REGISTRYD)
+    def cluster(self, more=""):
+        self.members = Cluster(more=more)
         self.addCleanup(self.members.close)
         return self.members
 
-    def begin_load(self, registryctl, *flags):
-        self.load = Load(registryctl, self.members, *flags)
+    def begin_load(self, *flags):
+        self.load = Load(self.members, *flags)
         self.addCleanup(self.load.close)
 
     def step(self, keys):
@@ -83,22 +81,10 @@ class SecuringTest(unittest.TestCase):
         words = ("lookup", "counters", "n", "--output=value")
         self.assertEqual(int(self.members.ctl(*words, secret=secret)), self.load.added)
 
-    def from_release(self, commit):
-        old = skip.release(f"testdata/released/{commit}/registryd")
-        members = self.cluster(registryd=old)
-        self.begin_load(f"testdata/released/{commit}/registryctl")
-        changing = self.keys("member") + "plaintext = peers,clients\n"
-        for node in "123":
-            if node == "3":
-                self.half_way()
-            members.end(node, signal.SIGTERM)
-            # The first node tries TLS while the other nodes do not support it.
-            members.configure(node, changing if node == "1" else "")
-            members.start(node, REGISTRYD)
-            self.load.await_progress()
-        for node in "23":
-            members.reload(node, changing)
-            self.load.await_progress()
+    def test_from_no_tls_to_a_closed_cluster(self):
+        members = self.cluster()
+        self.begin_load()
+        self.step(self.keys("member") + "plaintext = peers,clients\n")
         plain = 'plaintext_connections{listener="peer"}'
         until(lambda: not any(members.metrics(node)[plain] for node in "123"))
         self.step(self.keys("member"))
@@ -110,27 +96,14 @@ class SecuringTest(unittest.TestCase):
         self.load.stop()
         members.ctl(*allow, "--allow=none", secret=admin)
         self.assert_nothing_is_lost(admin)
-        old = subprocess.run(self.load.words + ["count", "counters"], check=False)
-        self.assertNotEqual(old.returncode, 0)
-
-    def half_way(self):
-        self.members.transfer("2")
-        self.assertEqual(self.members.ask("GET", "names/counters/n", node="2")[0], 200)
-        status, body = self.members.ask("PUT", "names/counters/x?hold", node="2")
-        self.assertEqual(status, 503)
-        self.assertIn("n3 holds it back", body["detail"])
-
-    def test_from_bc9533e(self):
-        self.from_release("bc9533e")
-
-    def test_from_fc3cf09(self):
-        self.from_release("fc3cf09")
+        denied = subprocess.run(self.load.words + ["count", "counters"], check=False)
+        self.assertNotEqual(denied.returncode, 0)
 
     def test_another_ca(self):
         """Trusts both CAs, replaces the certificates, then trusts only the new CA."""
         members = self.cluster(self.keys("member"))
         shutil.copy(f"{self.tls}/both/ca.crt", f"{self.tls}/client")
-        self.begin_load(REGISTRYCTL, f"--tls={self.tls}/client")
+        self.begin_load(f"--tls={self.tls}/client")
         for directory in ("both", "next", "other"):
             self.step(self.keys(directory))
         members.end(members.roles()[0])
@@ -139,7 +112,7 @@ class SecuringTest(unittest.TestCase):
 
     def test_certificates_end_at_midnight(self):
         members = self.cluster(self.keys("midnight"))
-        self.begin_load(REGISTRYCTL)
+        self.begin_load()
         put = "names/counters/web?session=11111111-aaaa&ttl=60s"
         self.assertEqual(members.ask("PUT", put, "before")[0], 200)
         members.nodes["1"].await_log("tls.crt expires on")

@@ -13,13 +13,12 @@ import tempfile
 import unittest
 from unittest import mock
 
-import skip
 from authority import Authority
 from cluster import TIMEOUT, Cluster, until
 
-REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
-PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[6])))
-sys.argv[1:] = sys.argv[7:]
+REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME = sys.argv[1:5]
+PYTHON = os.path.dirname(os.path.dirname(os.path.abspath(sys.argv[5])))
+sys.argv[1:] = sys.argv[6:]
 
 
 class TlsTest(unittest.TestCase):
@@ -178,17 +177,13 @@ class TlsTest(unittest.TestCase):
             self.assertEqual(self.call("named"), "2\n")
 
     def test_relayed_calls_need_the_consent_of_the_server(self):
-        self.configure("1", "1", client_tls="member")
-        self.cluster.format("1", program=skip.release(RELEASED))
+        self.start("1", client_tls="member")
         mutual = {"RAREGISTRY_MUTUAL_TLS": "1"}
-        for registryd in (RELEASED, REGISTRYD):
-            self.cluster.start("1", registryd)
-            with self.serving("program", **mutual):
-                status, text = self.relay()
-                self.assertEqual((status, "relayed from HTTP" in text), (503, True))
-            with self.serving("program", RAREGISTRY_RELAYED_CALLS="1", **mutual):
-                self.assertEqual(self.relay(), (200, "1"))
-            self.cluster.end("1")
+        with self.serving("program", **mutual):
+            status, text = self.relay()
+            self.assertEqual((status, "relayed from HTTP" in text), (503, True))
+        with self.serving("program", RAREGISTRY_RELAYED_CALLS="1", **mutual):
+            self.assertEqual(self.relay(), (200, "1"))
 
     def test_certificates_of_clients_may_be_required(self):
         self.start("1", client_tls="member", client_certificates="required")

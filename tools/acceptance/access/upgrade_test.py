@@ -1,27 +1,23 @@
-"""A cluster that was secured by the manual of release 1.2.0 upgrades node by node.
+"""A secured cluster of the last release upgrades node by node.
 
 Its configuration, its certificates and its programs stay as they are, and no call may
-fail. An optional argument names another directory with the programs of 1.2.0.
+fail.
 """
 
 import contextlib
 import pathlib
 import signal
-import ssl
 import subprocess
-import sys
 import tempfile
 import threading
 import unittest
-from unittest import mock
 
 import skip
-import raregistry  # of release 1.2.0; see BUILD.bazel
+import raregistry  # of the last release; see BUILD.bazel
 from cluster import TIMEOUT, Cluster, until
 
-OLD = sys.argv[1] if sys.argv[1:] else "testdata/released/7cd5b43"
 PROGRAM_NAME = "spiffe://example.org/orders"
-# As in that manual: the CA has no keyUsage, and the nodes share no URI.
+# As in the manual of release 1.2: the CA has no keyUsage, and the nodes share no URI.
 RECIPE = f"""
 new="-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 openssl req -x509 $new -days 3650 -subj "/CN=our CA" -keyout ca.key -out ca.crt
@@ -35,13 +31,6 @@ for n in 1 2 3; do issue node$n IP:127.0.0.1,DNS:node$n; done
 issue program URI:{PROGRAM_NAME}
 mkdir client && cp ca.crt client
 """
-
-
-def lenient_context(*args, create=ssl.create_default_context, **options):
-    """Release 1.2 accepted this CA only before Python 3.13 made its checks strict."""
-    context = create(*args, **options)
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    return context
 
 
 class Caller(threading.Thread):
@@ -71,7 +60,7 @@ class UpgradeTest(unittest.TestCase):
         self.tls = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         script = ["bash", "-ec", RECIPE]
         subprocess.run(script, cwd=self.tls, check=True, capture_output=True)
-        self.cluster = Cluster(f"{OLD}/registryd", f"{OLD}/registryctl")
+        self.cluster = Cluster(skip.release(), skip.release("registryctl"))
         self.addCleanup(self.cluster.close)
         self.cluster.ctl("create", "s", "--kind=unique")
         self.secure()
@@ -83,7 +72,7 @@ class UpgradeTest(unittest.TestCase):
             self.cluster.reload(node, keys + more)
 
     def secure(self):
-        """Ends in the state of docs/tls.md and docs/accounts.md of release 1.2.0."""
+        """Ends in the state of docs/tls.md and docs/accounts.md."""
         cluster, file = self.cluster, self.tls / "admin.secret"
         self.reload(cluster.ctl("account", "secret", "--offline", f"--out={file}"))
         self.admin = file.read_text().strip()
@@ -105,7 +94,7 @@ class UpgradeTest(unittest.TestCase):
         words = ["register", "s", key, "0", "--integer", "--hold"]
         holder = self.enterContext(
             subprocess.Popen(
-                [f"{OLD}/registryctl", *flags, *words],
+                [self.cluster.registryctl, *flags, *words],
                 stdout=subprocess.PIPE,
                 env={"RAREGISTRY_SECRET": secret},
             )
@@ -117,7 +106,6 @@ class UpgradeTest(unittest.TestCase):
 
     def http_caller(self):
         """The Python package holds one name all the time, and takes others."""
-        self.enterContext(mock.patch("ssl.create_default_context", lenient_context))
         urls = ",".join(f"https://127.0.0.1:{n}" for n in self.cluster.http.values())
         options = {"tls": f"{self.tls}/client", "secret": self.secret}
         client = self.enterContext(raregistry.Client(urls, timeout=TIMEOUT, **options))
@@ -154,8 +142,6 @@ class UpgradeTest(unittest.TestCase):
                 # Each new node leads once, the first two beside old ones.
                 cluster.transfer(node, secret=self.admin)
                 self.assert_calls_succeed(callers)
-            until(lambda: all(cluster.metrics(n)["cluster_version"] > 3 for n in "123"))
-            self.assert_calls_succeed(callers)
         for key, caller in callers.items():
             print(f"{key}: {caller.calls} calls, {len(caller.failures)} failed")
             self.assertEqual(caller.failures, [])
@@ -166,6 +152,4 @@ class UpgradeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    with skip.for_whole_file():
-        skip.release(f"{OLD}/registryd")
-    unittest.main(argv=sys.argv[:1])
+    unittest.main()

@@ -1,6 +1,6 @@
-"""Upgrades the nodes of a release one at a time, under messages, timers and a watch.
+"""Upgrades the last release's nodes one at a time, and then downgrades them again.
 
-From release 1.5 on, there is also a subscription, and the nodes are downgraded again.
+Messages, timers, a watch and a subscription continue meanwhile.
 The exit code is 1 if a guarantee is broken. See README.md.
 """
 
@@ -8,7 +8,6 @@ import argparse
 import functools
 import itertools
 import json
-import os
 import pathlib
 import subprocess
 import sys
@@ -18,14 +17,6 @@ import supervisor
 from bank import REGISTRYCTL, REGISTRYD, Bank, expect, report
 from fleet import NODES
 
-# The registryd and the cluster version of each release.
-RELEASES = {
-    "1.4": (os.path.abspath("testdata/released/121344c/registryd"), 5),
-    "1.5": (os.path.abspath("testdata/released/b94d789/registryd"), 6),
-    "1.6": (os.path.abspath("testdata/released/67b43a0/registryd"), 6),
-    "1.7": (os.path.abspath("testdata/released/c58d52c/registryd"), 6),
-}
-VERSION = 6
 ACCOUNTS = 100
 
 
@@ -35,18 +26,16 @@ class Upgrade:
         self._bank = bank = Bank(directory)
         self._names: list[str] = []
         self._sent = 0.0
-        self._old, self._old_version = RELEASES[args.release]
+        self._old = skip.release()
         bank.start_separate_nodes(self._old)
         bank.ctl("create", "names", "--kind=unique")
         self._changes = self._follow("watch", "names", "--output=json")
         bank.deploy()
         for host in bank.hosts.values():
             host.ask("ready")
-        self._updates: pathlib.Path | None = None
-        if args.release != "1.4":
-            bank.ctl("call", "rooms", "diary", "names:", "--method=append")
-            words = ("rooms", "diary", "--method=history", "--watch", "--output=value")
-            self._updates = self._follow("call", *words)
+        bank.ctl("call", "rooms", "diary", "names:", "--method=append")
+        words = ("rooms", "diary", "--method=history", "--watch", "--output=value")
+        self._updates = self._follow("call", *words)
 
     def _follow(self, *words: str) -> pathlib.Path:
         """Starts a command that keeps printing, and returns the file of its output."""
@@ -64,14 +53,12 @@ class Upgrade:
         teller.tell("run", "transfer", ACCOUNTS, ACCOUNTS, 8, 3_600)
         for node in NODES:
             self._await_work()
-            expect(self._version() == self._old_version, "the version rose too early")
             self._replace(node, args.first if node == NODES[0] else REGISTRYD)
-        bank.until("the new version", lambda: self._version() == VERSION)
         print(f"All are upgraded, with {len(bank.messages() or [])} messages open")
         for node in NODES:
             self._transfer(node)
             self._await_work()
-        for node in NODES if self._old_version == VERSION else ():
+        for node in NODES:
             self._replace(node, self._old)
             self._await_work()
         expect(teller.process.poll() is None, "a call failed")
@@ -85,10 +72,6 @@ class Upgrade:
         bank = self._bank
         bank.until("the transfer", lambda: bank.try_ctl(*words).returncode == 0)
 
-    def _version(self) -> int:
-        status = json.loads(self._bank.ctl("status", "--output=json"))
-        return int(max(node["version"] for node in status["endpoints"]))
-
     def _await_work(self) -> None:
         bank, goal = self._bank, self._sent + self._args.transfers
 
@@ -96,14 +79,12 @@ class Upgrade:
             name = f"name{len(self._names)}"
             bank.ctl("register", "names", name, "value", "--ttl=1h")
             self._names.append(name)
-            if self._updates:
-                bank.ctl("call", "rooms", "diary", name, "--method=append")
+            bank.ctl("call", "rooms", "diary", name, "--method=append")
             self._sent = bank.ask("totals")["sent"]
             return bool(self._sent >= goal)
 
         bank.until("transfers", reached)
-        if self._updates:
-            self._check_subscription(self._updates)
+        self._check_subscription(self._updates)
 
     def _check_subscription(self, updates: pathlib.Path) -> None:
         state = "".join(["names:", *self._names])
@@ -117,23 +98,11 @@ class Upgrade:
         old = bank.nodes[node - 1]
         old.process.terminate()
         old.finish()
-        if program == self._old and self._args.release == "1.5":
-            self._delete_past(node)
         bank.nodes[node - 1] = bank.start_node(node, program)
         bank.ctl("health", f"--endpoints={bank.members[node - 1].partition('/')[2]}")
         bank.until("a healthy cluster", lambda: bank.try_ctl("status").returncode == 0)
         self._transfer(node)
         print(f"Node {node} is replaced after {self._sent:,.0f} transfers", flush=True)
-
-    def _delete_past(self, node: int) -> None:
-        bank = self._bank
-        directory = bank.directory / f"node{node}"
-        cleaner = bank.start_node(node, REGISTRYD, "--past_hours=0")
-        past = directory / "past"
-        bank.until("the deletion", lambda: os.listdir(past) == ["limit-disabled"])
-        cleaner.process.terminate()
-        cleaner.finish()
-        expect(not list(directory.glob("*/*.old")), "past states remain")
 
     def _watched(self) -> list[str]:
         lines = self._changes.read_text().split("\n")[:-1]
@@ -160,11 +129,10 @@ def main() -> int:
     add = parser.add_argument
     add("--transfers", type=int, default=5_000, help="between two steps (5000)")
     add("--periods", type=int, default=30, help="of 2 s, for which timers tick (30)")
-    add("--release", choices=RELEASES, default="1.4", help="of the old nodes (1.4)")
     add("--first", default=REGISTRYD, help="the new registryd of node 1")
     args = parser.parse_args()
     with skip.for_whole_file():
-        skip.release(RELEASES[args.release][0])
+        skip.release()
     trial = functools.partial(report, lambda path: Upgrade(args, path).run())
     return supervisor.supervise(trial)
 

@@ -65,7 +65,7 @@ class AddressesTest(CtlTest):
         self.assert_refused(cause, cluster)
 
     def test_member_add_refuses_bad_and_used_addresses(self):
-        cluster = self.found(REGISTRYD)
+        cluster = self.found()
         cluster.reserve("2")
         peer = cluster.address("1").partition("/")[0]
         result = self.ctl("member", "add", "2=${POD_IP}:1/${POD_IP}:2", code=2)
@@ -77,7 +77,7 @@ class AddressesTest(CtlTest):
         self.assertEqual(self.nodes(), ["n1"])
 
     def test_a_node_can_be_replaced_at_its_address(self):
-        cluster = self.found(REGISTRYD, REGISTRYD, REGISTRYD)
+        cluster = self.found(3)
         cluster.endpoints = cluster.endpoints_of("12")
         for old, new in (("3", "3.2"), ("3.2", "4")):
             cluster.end("3")

@@ -38,16 +38,13 @@ class CtlTest(unittest.TestCase):
         # A killed node would leave its recorder in shared memory.
         self.cluster.configure(node, recorder_mib=0, **settings)
 
-    def found(self, *programs: str, **settings: object) -> Cluster:
-        """Starts a cluster with one node for each program."""
-        cluster = self.new_cluster(len(programs), **settings)
-        for node, program in zip(cluster.initial_members, programs):
-            if program == REGISTRYD:
-                self.configure(node)
-            else:
-                cluster.configure(node, released=True)
-            cluster.format(node, program=program)
-            cluster.start(node, program)
+    def found(self, size: int = 1, **settings: object) -> Cluster:
+        """Starts a cluster of `size` nodes."""
+        cluster = self.new_cluster(size, **settings)
+        for node in cluster.initial_members:
+            self.configure(node)
+            cluster.format(node)
+            cluster.start(node)
         self.ctl("registries")
         return cluster
 

@@ -8,11 +8,10 @@ import subprocess
 import sys
 import unittest
 
-import skip
 from authority import Authority
 from cluster import TIMEOUT, Cluster
 
-REGISTRYD, REGISTRYCTL, RELEASE_1_2 = sys.argv[1:4]
+REGISTRYD, REGISTRYCTL = sys.argv[1:3]
 
 
 class RestoredTwiceTest(unittest.TestCase):
@@ -179,19 +178,6 @@ class RestoredTwiceTest(unittest.TestCase):
         shutil.rmtree(self.cluster.directory / "n3")
         form, add = self.commands(done.stdout)
         self.format_and_add("3", form.replace("/n1 ", "/n3 "), add)
-
-    def test_release_1_2(self):
-        # It ignores the record of the restore, and serves without a check.
-        self.restore("21", "--empty")
-        self.cluster.configure("2", released=True)
-        self.cluster.start("2", skip.release(RELEASE_1_2))
-        self.write("kept")
-        self.join("1", self.assert_yields("1", to="n2"))
-
-        # After its upgrade, the node does not take its own member for a rival.
-        self.cluster.end("2")
-        self.cluster.start("2")
-        self.cluster.ctl("lookup", "s", "kept")
 
 
 if __name__ == "__main__":

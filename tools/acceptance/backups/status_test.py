@@ -3,7 +3,6 @@
 import json
 import unittest
 
-from cluster import REGISTRYD
 from ctl_fixture import CtlTest
 
 
@@ -13,7 +12,7 @@ class StatusTest(CtlTest):
         return json.loads(result.stdout)["different_clusters"]
 
     def test_three_restores_of_one_backup(self):
-        self.found(REGISTRYD)
+        self.found()
         backup = self.directory / "backup"
         self.ctl("backup", backup)
         # No node is configured with the others, so none can detect them.
@@ -33,14 +32,14 @@ class StatusTest(CtlTest):
         self.assertIs(self.different_clusters(code=1), True)
 
     def test_two_clusters_with_the_same_node_numbers(self):
-        first = self.found(REGISTRYD)
+        first = self.found()
         for token in ("t", "another"):
-            second = self.found(REGISTRYD, cluster_token=token)
+            second = self.found(cluster_token=token)
             second.endpoints = f"{first.endpoints},{second.endpoints}"
             self.assertIs(self.different_clusters(code=1), True)
 
     def test_one_cluster_and_a_node_that_has_not_joined_yet(self):
-        cluster = self.found(REGISTRYD, REGISTRYD)
+        cluster = self.found(2)
         cluster.reserve("3")
         self.configure("3", cluster=cluster.entries("3"))
         cluster.format("3", "--join")

@@ -11,7 +11,7 @@ import tempfile
 import threading
 import unittest
 
-from cluster import REGISTRYD, TIMEOUT, freeze, until
+from cluster import TIMEOUT, freeze, until
 from ctl_fixture import CtlTest, run
 from proxy import Proxy
 
@@ -26,7 +26,7 @@ def default_signals():
 class TargetFileTest(CtlTest):
     def setUp(self):
         super().setUp()
-        self.node = self.found(REGISTRYD).nodes["1"]
+        self.node = self.found().nodes["1"]
         self.out = self.directory / "out"
         self.out.mkdir()
         self.file = self.out / "file"

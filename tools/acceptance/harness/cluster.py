@@ -95,7 +95,7 @@ class Node:
 class Cluster:
     """The nodes "1" to `size`, with their files in a temporary `directory`.
 
-    Unless `start` is false, the nodes are configured with `more` and `released`,
+    Unless `start` is false, the nodes are configured with `more`,
     formatted and started. `settings` apply to every later `configure` as well.
     `ctl_timeout` is the default `--timeout` of registryctl; None omits the flag.
     """
@@ -105,7 +105,6 @@ class Cluster:
         registryd: str = REGISTRYD,
         registryctl: str = REGISTRYCTL,
         more: str = "",
-        released: bool = False,
         size: int = 3,
         *,
         start: bool = True,
@@ -128,7 +127,7 @@ class Cluster:
         self.reserve(*self.initial_members)
         self.endpoints = self.endpoints_of(self.initial_members)
         for node in self.initial_members if start else ():
-            self.configure(node, more, released)
+            self.configure(node, more)
             self.format(node)
             self.launch(node, registryd)
         for process in self.nodes.values():
@@ -160,24 +159,20 @@ class Cluster:
     def config(self, node: str) -> pathlib.Path:
         return self.directory / f"n{node}.conf"
 
-    def configure(
-        self, node: str, /, more: str = "", released: bool = False, **settings: object
-    ) -> None:
+    def configure(self, node: str, /, more: str = "", **settings: object) -> None:
         """Replaces the node's configuration file.
 
-        `settings` override the defaults, and `more` is appended as text. `released`
-        omits the defaults that the oldest releases do not know.
+        `settings` override the defaults, and `more` is appended as text.
         """
         defaults: dict[str, object] = {
             "data_dir": self.directory / f"n{node}",
             "node": node,
             "cluster_token": "t",
             "cluster": self.entries(self.initial_members),
+            "http_listen": f"localhost:{self.http[node]}",
+            "http_names": "registry.example.com",
+            "founding_wait_ms": 0,
         }
-        if not released:
-            defaults["http_listen"] = f"localhost:{self.http[node]}"
-            defaults["http_names"] = "registry.example.com"
-            defaults["founding_wait_ms"] = 0
         text = config_text(defaults | self._shared_settings | settings)
         self.config(node).write_text(text + more)
 

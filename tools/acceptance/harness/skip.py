@@ -66,8 +66,9 @@ def namespaces(*flags: str) -> list[str]:
     return command
 
 
-def release(path: str) -> str:
-    """Returns `path`, which is a program in testdata/released."""
-    what = "x86-64 and the libraries of Debian 12, to run an earlier release"
+def release(program: str = "registryd") -> str:
+    """Returns the path of a program of the last release; see testdata/released."""
+    path = os.path.abspath(os.path.join("testdata/released/last", program))
+    what = "x86-64 and the libraries of Debian 12, to run the last release"
     require(_succeeds(path, "--help"), what)
     return path

@@ -18,10 +18,9 @@ import threading
 import unittest
 from unittest import mock
 
-import skip
 from cluster import TIMEOUT, Cluster, freeze, until
 
-REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME, RELEASED = sys.argv[1:6]
+REGISTRYD, REGISTRYCTL, MAKE_CERTIFICATES, CALL_BY_NAME = sys.argv[1:5]
 READS_FAILED = 'requests_total{surface="binary",result="unavailable"}'
 
 
@@ -90,7 +89,7 @@ class NodeCertificateTest(ClosedClusterCase):
             )
 
 
-class MixedClusterTest(unittest.TestCase):
+class RequiredCertificatesTest(unittest.TestCase):
     def test_anonymous_requests_work_where_certificates_are_required(self):
         directory = self.enterContext(tempfile.TemporaryDirectory())
         subprocess.run([MAKE_CERTIFICATES, directory], check=True)
@@ -105,21 +104,17 @@ class MixedClusterTest(unittest.TestCase):
             [REGISTRYCTL, "account", "secret", "--offline", "--output=json"]
         )
         cluster = Cluster(
-            skip.release(RELEASED),
+            REGISTRYD,
             REGISTRYCTL,
             f"client_tls = {directory}/member\nclient_certificates = required\n"
             f"admin_secret_sha256 = {json.loads(made)['admin_secret_sha256']}\n",
         )
         self.addCleanup(cluster.close)
         cluster.ctl("create", "s", "--kind=unique")
-        # At first, an upgraded node writes through a leader of the old release.
-        for node in reversed(cluster.roles()):
-            cluster.end(node, signal.SIGTERM)
-            cluster.start(node, REGISTRYD)
+        for node in cluster.nodes:
             link = http.client.HTTPSConnection(
                 "localhost", cluster.http[node], timeout=TIMEOUT, context=tls
             )
-            cluster.ctl("registries")
             link.request("PUT", f"/v1/names/s/{node}?session=some-session&ttl=5m")
             self.assertEqual(statuses([link]), {200})
 
@@ -526,4 +521,4 @@ class RestoreTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main(argv=sys.argv[:1] + sys.argv[6:])
+    unittest.main(argv=sys.argv[:1] + sys.argv[5:])

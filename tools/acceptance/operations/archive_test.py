@@ -12,8 +12,6 @@ import unittest
 import skip
 from cluster import Cluster, freeze, until
 
-RELEASE_1_5 = "testdata/released/b94d789/registryd"
-
 
 class ArchiveTest(unittest.TestCase):
     def setUp(self) -> None:
@@ -98,7 +96,7 @@ class ArchiveTest(unittest.TestCase):
 
     def test_downgrade_upgrade_and_disable(self) -> None:
         archived = self.archived()
-        for program in (skip.release(RELEASE_1_5), ""):
+        for program in (skip.release(), ""):
             self.cluster.end("1", signal.SIGTERM)
             self.cluster.start("1", program)
             self.write(5)

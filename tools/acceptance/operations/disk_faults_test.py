@@ -9,8 +9,6 @@ from unittest import mock
 import skip
 from cluster import Cluster
 
-RELEASE_1_6 = "testdata/released/67b43a0/registryd"
-
 
 class DiskFaultsTest(unittest.TestCase):
     def setUp(self) -> None:
@@ -68,9 +66,9 @@ class DiskFaultsTest(unittest.TestCase):
         self.expect_name_after_start()
         self.assertRegex(self.node.await_log("truncating"), r"by \d+ bytes")
 
-    def test_release_1_6_starts_after_a_clean_stop(self) -> None:
+    def test_the_last_release_starts_after_a_clean_stop(self) -> None:
         self.cluster.end("1", signal.SIGTERM)
-        self.expect_name_after_start(skip.release(RELEASE_1_6))
+        self.expect_name_after_start(skip.release())
 
     def test_an_io_error_at_startup_is_not_called_corruption(self) -> None:
         self.cluster.end("1")

@@ -11,11 +11,9 @@ import time
 import unittest
 from unittest import mock
 
-import skip
 from cluster import TIMEOUT, freeze, until
 from machines import Machines
 
-RELEASE_1_2 = "testdata/released/7cd5b43/registryd"
 OLD = "20200101-000000-halted"
 
 
@@ -194,16 +192,6 @@ class FetchTest(Machines):
         self.await_output("1", "result=permission_denied")
         self.assertRegex(self.output("1"), f"account=admin .* action=fetch of={OLD}")
         self.assertEqual(self.output("1").count(f"action=fetch of={OLD}"), 2)
-
-    def test_a_node_of_release_1_2(self):
-        self.cluster.configure("1", released=True, cluster=self.cluster.entries("1"))
-        self.cluster.format("1", program=skip.release(RELEASE_1_2))
-        self.cluster.start("1", RELEASE_1_2)
-        self.addCleanup(self.cluster.end, "1", signal.SIGTERM)
-        self.run_ctl("create", "r", "--kind=unique")
-        # A node that has just started may have nothing to save yet.
-        until(lambda: "cannot send recordings" in self.fetch(code=1)[0]["error"])
-        self.assertEqual(os.listdir(self.root / "out"), [])
 
 
 if __name__ == "__main__":

@@ -15,7 +15,6 @@ from unittest import mock
 
 import raregistry
 import raregistry.aio
-import skip
 from cluster import TIMEOUT, until
 from support import ClusterTest, endpoints_of, start_cluster
 
@@ -105,8 +104,6 @@ class ApiTest(ClusterTest):
         self.assertRaises(raregistry.NotFound, names.lookup, "taken")
 
     def test_a_renewal_reports_a_removed_name(self):
-        if int(os.environ["CLUSTER_VERSION"]) < 6:
-            skip.because("only periodic checks find a removal")
         # Periodic checks are as rare as with 100,000 names.
         rare = mock.patch("raregistry._holds._CHECKS_PER_RENEWAL", 0.001)
         rare.start()
@@ -195,11 +192,10 @@ class ApiTest(ClusterTest):
         self.assertRaises(raregistry.Invalid, self.names().hold, "other kind")
         self.assertEqual(names.count(), 1)
 
-    def test_sessions_are_shared_from_cluster_version_4(self):
+    def test_holds_share_a_session(self):
         names = self.names()
         self.assertTrue(names.hold("a") and names.hold("b"))
-        shared = names.lookup("a").session == names.lookup("b").session
-        self.assertEqual(shared, int(os.environ["CLUSTER_VERSION"]) >= 4)
+        self.assertEqual(names.lookup("a").session, names.lookup("b").session)
 
     def test_compare_and_set(self):
         names = self.names()
@@ -292,8 +288,6 @@ class ApiTest(ClusterTest):
         until(lambda: not held.key)
 
     def test_update_while_others_add(self):
-        if int(os.environ["CLUSTER_VERSION"]) < 4:
-            skip.because("every update is a compare-and-set")
         other = self.names()
 
         def add_first(data):
@@ -311,8 +305,6 @@ class ApiTest(ClusterTest):
         self.assertEqual(found, {("n1", "voter"), ("n2", "voter"), ("n3", "voter")})
 
     def test_records_before_the_registry_exists(self):
-        if os.environ["CLUSTER_VERSION"] == "3":
-            skip.because("records need version 4")
         for force in (False, True):
             records = self.client().unique(f"{self.registry}-{force}")
             self.assertEqual(records.load("k"), raregistry.Record("k", b"", 0))

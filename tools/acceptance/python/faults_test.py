@@ -299,8 +299,6 @@ sys.stdin.read()
 
 class TypingTest(unittest.TestCase):
     def setUp(self):
-        if os.environ["CLUSTER_VERSION"] == "3":
-            skip.because("the client's types do not depend on the cluster version")
         skip.program("mypy")
 
     def test_holder_of_a_taken_name_is_not_optional(self):

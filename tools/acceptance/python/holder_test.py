@@ -7,21 +7,15 @@ import subprocess
 import unittest
 
 import raregistry
-import skip
 from cluster import TIMEOUT
 from raregistry._identity import truncated
 from support import ClusterTest
 
-STORED = int(os.environ["CLUSTER_VERSION"]) >= 4
 ODD = ("host\n\x1b", "app\udcff")
 
 
 def who(registration):
     return registration.machine, registration.program
-
-
-def stored(machine, program):
-    return (machine, program) if STORED else ("", "")
 
 
 class HolderTest(ClusterTest):
@@ -38,28 +32,28 @@ class HolderTest(ClusterTest):
         client = self.client(machine=ODD[0], program=ODD[1])
         held = client.unique(self.registry).hold("key")
         names = self.names()
-        self.assertEqual(who(names.lookup("key")), stored(*ODD))
-        self.assertEqual([who(one) for one in names.list()], [stored(*ODD)])
+        self.assertEqual(who(names.lookup("key")), ODD)
+        self.assertEqual([who(one) for one in names.list()], [ODD])
         with self.assertRaises(raregistry.AlreadyRegistered) as refused:
             names.hold("key")
         with self.assertRaises(raregistry.LockTimeout) as timed_out:
             with names.locked("key", timeout=0):
                 pass
         for error in (refused.exception, timed_out.exception):
-            self.assertEqual(who(error.holder), stored(*ODD))
+            self.assertEqual(who(error.holder), ODD)
             self.assertTrue(str(error).isprintable())
         changes = names.watch()
-        self.assertEqual(who(next(changes).registration), stored(*ODD))
+        self.assertEqual(who(next(changes).registration), ODD)
         self.assertTrue(held)
         client.close()
         gone = next(changes)
         self.assertEqual(gone.event, "unregistered")
-        self.assertEqual(who(gone.registration), stored(*ODD))
+        self.assertEqual(who(gone.registration), ODD)
 
     def test_defaults(self):
         names = self.names()
         with names.hold("key"):
-            own = stored(socket.gethostname(), f"holder_test.py[{os.getpid()}]")
+            own = (socket.gethostname(), f"holder_test.py[{os.getpid()}]")
             self.assertEqual(who(names.lookup("key")), own)
         source = """if True:
             import raregistry, sys
@@ -68,7 +62,7 @@ class HolderTest(ClusterTest):
                 print(names.lookup("other").machine, names.lookup("other").program)
         """
         printed = self.output(source, RAREGISTRY_MACHINE="m", RAREGISTRY_PROGRAM="p")
-        self.assertEqual(printed, " ".join(stored("m", "given")) + "\n")
+        self.assertEqual(printed, "m given\n")
 
     def test_limits(self):
         self.assertEqual(truncated("a\u20ac\u20ac", 6), "a\u20ac")
@@ -79,8 +73,6 @@ class HolderTest(ClusterTest):
         self.assertIn("RAREGISTRY_PROGRAM) has 129 bytes", refused.stderr)
 
     def test_http(self):
-        if not STORED:
-            skip.because("release 1.2 does not know the parameters")
         client = self.client()
         path = f"names/{self.registry}/key"
         given = {"session": "of-the-test", "ttl": "10m", "create": "unique"}
@@ -117,9 +109,9 @@ class HolderTest(ClusterTest):
             one for one in sessions["sessions"] if one["session"] == holder["session"]
         )
         for fields in (holder, session):
-            self.assertEqual(fields.get("machine"), "rack-7" if STORED else None)
+            self.assertEqual(fields.get("machine"), "rack-7")
             program = fields.get("program", "")
-            self.assertRegex(program, r"^sh\[\d+]$" if STORED else "^$")
+            self.assertRegex(program, r"^sh\[\d+]$")
 
 
 if __name__ == "__main__":

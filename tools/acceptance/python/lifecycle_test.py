@@ -13,7 +13,6 @@ from unittest import mock
 
 import raregistry
 import raregistry.aio
-import skip
 from cluster import TIMEOUT, freeze, until
 from raregistry._network import Network
 from support import ClusterTest, endpoints_of
@@ -88,8 +87,6 @@ names.lookup("job")
         self.await_free("job")
 
     def test_top_counts_uncaught_exceptions_but_not_exits(self):
-        if int(os.environ["CLUSTER_VERSION"]) < 6:
-            skip.because("these nodes have no top")
         start = """
 import sys, raregistry
 raregistry.Client(lease=600).unique(sys.argv[1]).hold("job")

@@ -6,7 +6,6 @@ import sys
 import unittest
 from typing import Any
 
-import skip
 import raregistry
 from cluster import TIMEOUT, Cluster, until
 from proxy import Filter, Proxy
@@ -15,14 +14,11 @@ PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(raregistry.__file__)))
 
 
 def start_cluster(more: str = "") -> Cluster:
-    if "released" in os.environ["REGISTRYD"]:
-        skip.release(os.environ["REGISTRYD"])
     cluster = Cluster(os.environ["REGISTRYD"], os.environ["REGISTRYCTL"], more)
     # A client of a new cluster would otherwise start below the final cluster version.
     try:
-        version = int(os.environ["CLUSTER_VERSION"])
         for node in cluster.nodes:
-            until(lambda: cluster.get("/v1/status", node).get("version", 0) >= version)
+            until(lambda: cluster.get("/v1/status", node).get("version", 0) >= 6)
     except BaseException:
         cluster.close()
         raise

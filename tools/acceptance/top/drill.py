@@ -9,10 +9,9 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-import skip
 import supervisor
 from cluster import TIMEOUT
-from incidents import INCIDENTS, RELEASE_1_5, Culprit
+from incidents import INCIDENTS, Culprit
 from stage import Stage
 
 COLUMNS = 100
@@ -96,16 +95,12 @@ def main() -> int:
     add("--only", action="append", choices=INCIDENTS, help="can be repeated")
     add("--output", type=pathlib.Path, help="keeps screens/ and answers.txt")
     add("--quota", type=int, default=0, help="the nodes' requests_per_second")
-    add("--old-library", help="a directory with libraregistry.so.1 of release 1.5")
     add("--loaded-machine", action="store_true", help="allows any slowness")
     options = parser.parse_args()
-    omitted = {"old_host": not options.old_library, "busy": bool(options.quota)}
-    options.only = options.only or [n for n in INCIDENTS if not omitted.get(n)]
-    if any(map(omitted.get, options.only)):
-        parser.error("old_host needs --old-library, and busy excludes --quota")
-    if "old_node" in options.only:
-        with skip.for_whole_file():
-            skip.release(RELEASE_1_5)
+    omitted = {"busy"} if options.quota else set()
+    options.only = options.only or [name for name in INCIDENTS if name not in omitted]
+    if omitted.intersection(options.only):
+        parser.error("busy excludes --quota")
     return supervisor.supervise(lambda directory: run(options, directory))
 
 

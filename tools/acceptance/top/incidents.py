@@ -12,8 +12,6 @@ from typing import Any
 from cluster import until
 from stage import APP, Link, Stage
 
-RELEASE_1_5 = "testdata/released/b94d789/registryd"
-SHARED_APP = "tools/acceptance/actors/shared_actor_app"
 BUSY_SECONDS = 12  # more than two reports of each host
 RATE_SECONDS = 10  # over which rates are averaged
 MAIN_CLIENT = "% of all requests."
@@ -32,13 +30,6 @@ def warning(kind: str, *words: str) -> Culprit:
         return any(all(word in text for word in words) for text in texts)
 
     return Culprit([kind, *words], is_named)
-
-
-def no_data(table: str, column: str, name: str) -> Culprit:
-    def is_named(top: Any) -> bool:
-        return any(r[column] == name and r["state"] == "no data" for r in top[table])
-
-    return Culprit([name, "no data"], is_named)
 
 
 def flooding(stage: Stage, client: str) -> Culprit:
@@ -183,38 +174,11 @@ def distant_viewer(stage: Stage) -> Iterator[Culprit]:
     link.delay = 0
 
 
-def old_node(stage: Stage) -> Iterator[Culprit]:
-    node = stage.random.choice(stage.cluster.initial_members)
-    stage.cluster.end(node, signal.SIGTERM)
-    stage.start_node(node, RELEASE_1_5)
-    stage.cluster.transfer(node)
-    actor_type, only_old = stage.new_name(), stage.cluster.endpoints_of([node])
-    host = stage.start(APP, "durable", actor_type, RAREGISTRY_ENDPOINTS=only_old)
-    caller = stage.call(actor_type, "k", keys=100, per_second=10)
-    # The host must keep working, although the node ignores its reports.
-    until(lambda: stage.cluster.ask("GET", f"records/{actor_type}/k60")[0] == 200)
-    yield no_data("nodes", "node", f"n{node}")
-    caller.kill()
-    host.kill()
-    stage.cluster.end(node, signal.SIGTERM)
-    stage.start_node(node)
-
-
-def old_host(stage: Stage) -> Iterator[Culprit]:
-    host = stage.start(SHARED_APP, "host", LD_LIBRARY_PATH=stage.options.old_library)
-    caller = stage.call("rooms", "k", 10, 10, "sleep")
-    time.sleep(BUSY_SECONDS)  # A new host would have reported by now.
-    assert "failed: " not in caller.log.read_text(), caller.log.read_text()
-    yield no_data("hosts", "host", host.name)
-    caller.kill()
-    host.kill()
-
-
 INCIDENTS = {
     incident.__name__: incident
     for incident in (
         *(hot_key, slow_handler, hung_handler, binary_flood, http_flood),
         *(slow_link, slow_disk, full_host, frozen_hosts, full_memory),
-        *(busy, lost_majority, distant_viewer, old_node, old_host),
+        *(busy, lost_majority, distant_viewer),
     )
 }

@@ -87,12 +87,12 @@ class Stage:
             cluster.format(node)
             self.start_node(node)
 
-    def start_node(self, node: str, program: str = "") -> None:
+    def start_node(self, node: str) -> None:
         env = {"DELAYED_SYNC": str(self.slow_disk_file(node))}
         if "slow_disk" in self.options.only:
             env["LD_PRELOAD"] = os.path.abspath(SLOW_SYNC)
         with mock.patch.dict(os.environ, env):
-            self.cluster.start(node, program)
+            self.cluster.start(node)
 
     def check_nodes(self) -> None:
         for name, node in self.cluster.nodes.items():

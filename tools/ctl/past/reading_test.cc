@@ -307,55 +307,5 @@ TEST_F(PastTest, EverySubcommandHasHelpAndCompletion) {
   Expect("registryctl --output=json past --from n1 range", "\"limit\"");
 }
 
-TEST_F(PastTest, ReadsTheDirectoriesAndBackupsOfEveryRelease) {
-  std::ofstream names(folder_.path() + "/names");
-  for (int i = 0; i < 50; ++i) {  // enough for a snapshot
-    names << R"({"registry":"t","key":")" << i << R"(","value":")"
-          << std::string(60'000, 'x') << "\"}\n";
-  }
-  names.close();
-  int releases = 0;
-  int backups = 0;
-  for (const auto& one :
-       std::filesystem::directory_iterator("testdata/released")) {
-    const std::string release = std::filesystem::absolute(one.path());
-    SCOPED_TRACE(release);
-    TEST_NEEDS_RELEASE(release + "/registryd");
-    const TemporaryFolder folder("past-release-");
-    const auto old = LocalCluster::Create({.registryd = release + "/registryd",
-                                           .folder = folder.path(),
-                                           .nodes = 1,
-                                           .flags = {"--snapshot_mib=1"},
-                                           .released = true})
-                         .value();
-    ASSERT_TRUE(old->StartAll().ok());
-    const std::string ctl =
-        release + "/registryctl --endpoints=" + old->client_address(0);
-    const std::string from = " --from=" + old->data_dir(0);
-    Sh(ctl + " create t --kind=unique");
-    Sh(ctl + " import names; until ls " + old->data_dir(0) +
-       "/snapshots/snapshot-* 2>&1; do sleep 0.05; done");
-    if (Works(ctl + " backup " + folder_.path() + "/old")) {
-      const std::string revision =
-          " --revision=" + Number("past range --from=old", "last");
-      EXPECT_EQ(
-          Sh("past backup b --from=old" + revision + " | sed 's/.*digest//'"),
-          Sh(("past backup b" + from).append(revision) +
-             " | sed 's/.*digest//'"));
-      ++backups;
-    }
-    const std::string proven = Number("past range" + from, "last");
-    Expect(("past export t --revision=" + proven).append(from), "time unknown");
-    const std::string newest =
-        "past export u" + from +
-        " --revision=" + Number(ctl + " create u --kind=unique", "revision");
-    Expect(newest + " --uncommitted", "\"registry\":\"u\"");
-    Expect("past export t --ago=1s" + from, "has no times", 1);
-    ++releases;
-  }
-  EXPECT_GE(releases, 6);
-  EXPECT_EQ(backups, releases - 2);  // Releases 1.0 and 1.1 had no backups.
-}
-
 }  // namespace
 }  // namespace raregistry::tools
