@@ -169,6 +169,4 @@ class BlockingClient {
 
 }  // namespace raregistry::net
 
-#include "net/released_names.h"
-
 #endif  // RAREGISTRY_NET_CLIENT_H_

@@ -86,11 +86,6 @@ void HeldState::WaitUntilDecided() {
   decided_.wait(lock, [&] { return session_ != nullptr || over_.has_value(); });
 }
 
-bool HeldState::IsDecided() const {
-  const std::lock_guard<std::mutex> lock(mutex_);
-  return session_ != nullptr || over_.has_value();
-}
-
 // By the clock, now: the background thread may not have had its turn yet after
 // a pause of the whole program.
 bool HeldState::IsHeld() const {

@@ -46,7 +46,6 @@ class HeldState {
   // first.
   void ReportFailureTo(Then report) { report_failure_ = std::move(report); }
   void WaitUntilDecided();
-  bool IsDecided() const;
   // Calls `then` once the name is held or lost. Returns whether it must wait.
   bool WaitThen(uint64_t wait, Then then);
   // Ends one wait with `why`, unless it has ended already.

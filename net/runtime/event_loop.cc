@@ -12,7 +12,6 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "net/runtime/asio_bridge.h"
 #include "net/runtime/name_lookup.h"
 #include "net/runtime/ready_set.h"
 #include "net/runtime/signal_watch.h"
@@ -58,8 +57,6 @@ struct EventLoop::Impl {
     uint64_t key = 0;
   };
   ReadySet sockets;
-  std::unique_ptr<AsioBridge> bridge;  // set once, under mutex
-  std::atomic<bool> bridged = false;
   absl::flat_hash_map<int, SocketOwner> socket_owners;  // by descriptor
 
   std::vector<Participant*> participants;
@@ -230,7 +227,6 @@ void EventLoop::RemoveSocket(int descriptor) {
 
 void EventLoop::Poll(int timeout_ms) {
   Impl& loop = *impl_;
-  if (loop.bridged) loop.bridge->Run(std::exchange(timeout_ms, 0));
   const std::span<const epoll_event> events = loop.sockets.Take(timeout_ms);
   loop.sleeping = false;
   for (const epoll_event& event : events) {
@@ -239,16 +235,6 @@ void EventLoop::Poll(int timeout_ms) {
     Activate(participant);
     participant->OnSocketEvent(key, event.events);
   }
-}
-
-asio::io_context& EventLoop::io() {
-  const std::lock_guard<std::mutex> lock(impl_->mutex);
-  if (!impl_->bridged) {
-    impl_->bridge = std::make_unique<AsioBridge>(impl_->sockets.descriptor());
-    impl_->bridged = true;
-    impl_->sockets.Wake();
-  }
-  return impl_->bridge->io();
 }
 
 NameLookup& EventLoop::names() { return impl_->names; }

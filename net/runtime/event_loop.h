@@ -19,13 +19,8 @@
 #include <string_view>
 #include <vector>
 
-#include "absl/status/status.h"
 #include "raft/base/types.h"
 #include "registry/protocol/transport.h"
-
-namespace asio {
-class io_context;
-}
 
 namespace raregistry::net {
 
@@ -164,10 +159,6 @@ class EventLoop {
   bool AddSocket(int descriptor, Participant* owner, uint64_t key);
   void RemoveSocket(int descriptor);
   NameLookup& names();
-  // These remain for programs written against earlier releases. After a call of
-  // io(), each turn makes further polling calls.
-  asio::io_context& io();
-  static absl::Status OpenSocketSet() { return absl::OkStatus(); }
 
  private:
   struct Impl;

@@ -4,8 +4,6 @@
 #include <sys/eventfd.h>
 #include <sys/resource.h>
 
-#include <asio/io_context.hpp>
-#include <asio/steady_timer.hpp>
 #include <csignal>
 #include <functional>
 #include <optional>
@@ -220,25 +218,6 @@ TEST_F(EventLoopTest, WithoutDescriptorsTheConstructorThrows) {
     const DescriptorShortage shortage(left);
     EXPECT_THROW(EventLoop(), std::system_error);
     EXPECT_EQ(Socket::Open(AF_INET).is_open(), left == 1);
-  }
-}
-
-TEST(AsioBridgeTest, AProgramsAsioTimerRunsBesidePostedWork) {
-  EventLoop loop;
-  asio::steady_timer timer(loop.io());
-  for (int round = 0; round < 3; ++round) {
-    bool posted = false;
-    std::thread other;
-    timer.expires_after(std::chrono::milliseconds(1));
-    timer.async_wait([&](const asio::error_code&) {
-      other = std::thread([&] { loop.Post([&] { posted = true; }); });
-    });
-    for (int turn = 0; turn < 30 && !posted; ++turn) {
-      loop.Turn(raft::Time::Never());
-    }
-    ASSERT_TRUE(other.joinable());
-    other.join();
-    ASSERT_TRUE(posted);
   }
 }
 

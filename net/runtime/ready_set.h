@@ -46,7 +46,6 @@ class ReadySet {
   void Wake() const;
   // See EventLoop::WakeAt.
   void WakeAt(raft::Time time);
-  int descriptor() const { return set_; }
 
  private:
   static constexpr uint64_t kWakeKey = UINT64_MAX;

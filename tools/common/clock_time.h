@@ -20,7 +20,6 @@ class ClockTime {
   // date or offset.
   static absl::StatusOr<ClockTime> Parse(std::string_view typed);
 
-  bool has_date() const { return has_date_; }
   // The typed offset, or else `local`.
   absl::StatusOr<absl::TimeZone> ZoneOr(
       const absl::StatusOr<absl::TimeZone>& local) const;
