@@ -192,10 +192,6 @@ size_t ActiveActorsOf(const ActorHost* host) noexcept {
   return IsUsableHost(host) ? host->actors->active() : 0;
 }
 
-void VisitStats(const ActorHost* host, const StatsVisitor& visit) noexcept {
-  VisitStatsWithSubscriptions(host, visit);
-}
-
 void VisitStatsWithSubscriptions(const ActorHost* host,
                                  const StatsVisitor& visit) noexcept {
   if (!IsUsableHost(host)) return;
@@ -240,26 +236,18 @@ const Answer* CallActor(Registry* registry, std::string_view key,
                                    std::string(method)));
 }
 
-// Programs that were compiled with earlier headers call this overload directly.
-const Answer* CallActors(
-    Registry* registry, std::string_view method,
-    const std::vector<std::pair<std::string, std::string>>& calls,
-    int64_t timeout) noexcept {
-  if (registry == nullptr) return Give(MovedFrom());
-  if (registry->core->InForkedChild()) return Give(InAForkedChild());
-  return Give(registry->core->CallEach(registry->name, std::string(method),
-                                       calls, timeout));
-}
-
 const Answer* CallActors(Registry* registry, std::string_view method,
                          const std::string_view* calls, size_t count,
                          int64_t timeout) noexcept {
+  if (registry == nullptr) return Give(MovedFrom());
+  if (registry->core->InForkedChild()) return Give(InAForkedChild());
   std::vector<std::pair<std::string, std::string>> copies;
   copies.reserve(count);
   for (size_t i = 0; i < count; ++i) {
     copies.emplace_back(calls[2 * i], calls[2 * i + 1]);
   }
-  return CallActors(registry, method, copies, timeout);
+  return Give(registry->core->CallEach(registry->name, std::string(method),
+                                       copies, timeout));
 }
 
 const Answer* SendToActor(Registry* registry, std::string_view key,

@@ -63,10 +63,6 @@ bool RefusalOf(const Answer* answer, std::string_view* text) noexcept {
   if (answer->refusal.has_value()) *text = *answer->refusal;
   return answer->refusal.has_value();
 }
-// For programs that were compiled with the headers of release 1.4.
-const std::string* RefusalOf(const Answer* answer) noexcept {
-  return answer->refusal.has_value() ? &*answer->refusal : nullptr;
-}
 int64_t NumberOf(const Answer* answer) noexcept { return answer->number; }
 size_t SizeOf(const Answer* answer) noexcept { return answer->entries.size(); }
 std::string_view KeyAt(const Answer* answer, size_t i) noexcept {
@@ -510,13 +506,6 @@ View* WatchEach(Registry* registry, std::string_view prefix,
       NameOf(registry, prefix), registry::KeyRange::OfPrefix(prefix),
       /*once=*/false, &view->watch, EachOf(each, std::move(context)));
   return view.release();
-}
-
-void Monitor(Registry* registry, std::string_view key, Data value,
-             uint64_t token, void (*ended)(void*, const Answer*),
-             std::shared_ptr<void> context) noexcept {
-  MonitorHolder(registry, key, value, token, token, "", "", ended,
-                std::move(context));
 }
 
 void MonitorHolder(Registry* registry, std::string_view key, Data value,

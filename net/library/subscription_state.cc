@@ -71,7 +71,7 @@ void SubscriptionState::NextThen(uint64_t wait, Callback then) {
 
 void SubscriptionState::EndWait(uint64_t wait, const Answer& why) {
   std::unique_lock lock(mutex_);
-  if (then_ == nullptr || (wait != 0 && wait != wait_)) return;
+  if (then_ == nullptr || wait != wait_) return;
   Callback then = std::exchange(then_, nullptr);
   lock.unlock();
   RunThen(std::move(then), {std::make_shared<const Answer>(why)});

@@ -56,7 +56,7 @@ class SubscriptionState
   // result.
   std::shared_ptr<const Answer> Fail(std::string_view failure);
   void NextThen(uint64_t wait, Callback then);
-  // Ends that NextThen with `why`, if it still waits. 0 stands for any wait.
+  // Ends that NextThen with `why`, if it still waits.
   void EndWait(uint64_t wait, const Answer& why);
   // Offers a result again that its receiver has not used, unless a newer result
   // exists or has been delivered.

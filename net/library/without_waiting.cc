@@ -151,12 +151,6 @@ void EndMonitor(View* view) noexcept {
   EndWatch(view);
 }
 
-void LookupThen(Registry* registry, std::string_view key,
-                void (*then)(void*, const Answer*),
-                std::shared_ptr<void> context) noexcept {
-  LookupThenFor(registry, key, INT64_MAX, then, std::move(context));
-}
-
 void LookupThenFor(Registry* registry, std::string_view key, int64_t timeout,
                    void (*then)(void*, const Answer*),
                    std::shared_ptr<void> context) noexcept {
@@ -277,12 +271,6 @@ std::shared_ptr<const Delivery> KeepDelivery(
 
 void PutBack(Subscription* subscription, const Delivery* kept) noexcept {
   if (!subscription->core->InForkedChild()) subscription->state->PutBack(*kept);
-}
-
-void CancelNext(Subscription* subscription) noexcept {
-  if (subscription->state != nullptr && !subscription->core->InForkedChild()) {
-    subscription->state->EndWait(0, WaitWasCanceled());
-  }
 }
 
 bool CancelAndWait(Subscription* subscription) noexcept {

@@ -504,13 +504,4 @@ Report internal::Explore(const Options& given, const Application& application,
              : explorer.Search();
 }
 
-// In release 1.4, the byte of `harsh` was padding.
-Report internal::Explore(const Options& options,
-                         const Application& application) {
-  return Explore({options.nodes, options.seeds, options.faults,
-                  options.scenario, options.first_seed, options.embedded,
-                  options.time_limit, options.jobs, options.shrink},
-                 application, {});
-}
-
 }  // namespace raregistry::simulation

@@ -77,10 +77,8 @@ const Answer* ErrorOfHost(const ActorHost* host) noexcept;
 bool CancelAndWait(ActorHost* host) noexcept;
 size_t ActiveActorsOf(const ActorHost* host) noexcept;
 const Answer* DrainHost(ActorHost* host, int64_t timeout) noexcept;
-// These pass each method's name, and its numbers in the order of MethodStats.
-// The first promises six numbers, and the second seven.
+// Passes each method's name, and its seven numbers in the order of MethodStats.
 using StatsVisitor = std::function<void(std::string_view, const uint64_t*)>;
-void VisitStats(const ActorHost* host, const StatsVisitor& visit) noexcept;
 void VisitStatsWithSubscriptions(const ActorHost* host,
                                  const StatsVisitor& visit) noexcept;
 // The Answer's message is the text.
@@ -147,8 +145,6 @@ void CancelWait(Subscription* subscription, uint64_t wait) noexcept;
 std::shared_ptr<const Delivery> KeepDelivery(const Delivery* delivery) noexcept;
 // Leaves an unused result to the next `then`, unless there is a newer result.
 void PutBack(Subscription* subscription, const Delivery* kept) noexcept;
-// Gives a waiting `then` an error. No result is lost.
-void CancelNext(Subscription* subscription) noexcept;
 // Accepts nullptr.
 bool CancelAndWait(Subscription* subscription) noexcept;
 void Close(Subscription* subscription) noexcept;

@@ -107,9 +107,6 @@ uint64_t WaitThenFor(const Held* held, int64_t timeout,
 void CancelWait(const Held* held, uint64_t wait) noexcept;
 
 const Answer* Lookup(Registry* registry, std::string_view key) noexcept;
-void LookupThen(Registry* registry, std::string_view key,
-                void (*then)(void*, const Answer*),
-                std::shared_ptr<void> context) noexcept;
 // `timeout` works as in Wait.
 void LookupThenFor(Registry* registry, std::string_view key, int64_t timeout,
                    void (*then)(void*, const Answer*),
@@ -126,11 +123,8 @@ View* Watch(Registry* registry, std::string_view prefix) noexcept;
 View* WatchEach(Registry* registry, std::string_view prefix,
                 void (*each)(void*, const Answer*),
                 std::shared_ptr<void> context) noexcept;
-void Monitor(Registry* registry, std::string_view key, Data value,
-             uint64_t token, void (*ended)(void*, const Answer*),
-             std::shared_ptr<void> context) noexcept;
-// Like Monitor, but takes all fields that `ended` receives if the registration
-// has already been removed.
+// Takes all fields that `ended` receives if the registration has already been
+// removed.
 void MonitorHolder(Registry* registry, std::string_view key, Data value,
                    uint64_t token, uint64_t revision, std::string_view machine,
                    std::string_view program,

@@ -172,8 +172,6 @@ struct Application {
 
 Report Explore(const Options& options, const Application& application,
                const Tools& tools);
-// Existing object files link to this overload.
-Report Explore(const Options& options, const Application& application);
 
 // Returns the reason if the node fails.
 inline std::string RunNode() {
