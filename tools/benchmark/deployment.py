@@ -90,7 +90,7 @@ class Deployment(Cluster):
         size: int = 3,
         baseline: bool = False,
     ) -> None:
-        """With `baseline`, the nodes run `settings.baseline`, and have no HTTP port."""
+        """With `baseline`, the nodes run `settings.baseline`."""
         self.settings = settings
         self.client_env: dict[str, str] = {}
         self.imported = 0

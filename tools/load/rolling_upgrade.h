@@ -1,4 +1,4 @@
-// Tests a rolling upgrade. Three registryd processes of an older release run
+// Tests a rolling upgrade. Three registryd processes of the last release run
 // under load, and are replaced one at a time by the current release on the same
 // data directories. Only the real programs of both releases can show that they
 // are compatible.

@@ -1,4 +1,4 @@
-// rolling_upgrade upgrades a cluster from an older release to this build.
+// rolling_upgrade upgrades a cluster from the last release to this build.
 //
 //   ./bazelw run //tools:rolling_upgrade -- --old=/usr/bin/registryd
 #include <signal.h>
@@ -13,7 +13,7 @@
 #include "tools/load/rolling_upgrade.h"
 
 constexpr char kPurpose[] = R"(
-rolling_upgrade starts three nodes of an older release under load, and replaces
+rolling_upgrade starts three nodes of the last release under load, and replaces
 them one at a time with this build. It checks the clients' results, and exits
 with 1 if they are wrong or the upgrade fails.
 )";
@@ -27,7 +27,7 @@ int main(int argc, char** argv) {
   int64_t entries = 5000, clients = 6, in_flight = 2, seed = 1;
   raregistry::tools::Flags flags;
   flags.Text("old", &options.old_registryd, "PATH",
-             "registryd of the older release; required");
+             "registryd of the last release; required");
   flags.Number(
       "entries", &entries, 1, 100'000'000, "N",
       "number of Raft log entries to commit while both releases run together");

@@ -6,6 +6,7 @@ See the README there.
 import json
 import os
 import pathlib
+import shutil
 import signal
 import subprocess
 import sys
@@ -65,12 +66,16 @@ def fill(cluster: Cluster, host: list[str], out: pathlib.Path) -> None:
     exported = [cluster.ctl("export", registry) for registry in sample.KINDS]
     (out / "export").write_text("".join(exported))
     cluster.ctl("backup", str(out / "backup"))
-    import_names(cluster, [sample.LATE])
+    import_names(cluster, [sample.LATE | {"value": 1}, sample.LATE | {"key": "gone"}])
+    cluster.ctl("update", "services", "late", "--add=1")
+    cluster.ctl("unregister", "services", "gone", "--force")
+    cluster.ctl("create", "leases", "--kind=unique")
+    cluster.ctl("register", "leases", "held", "c", "--ttl=10m")
 
 
-def save(cluster: Cluster, out: pathlib.Path) -> None:
+def save(cluster: Cluster, nodes: str, out: pathlib.Path) -> None:
     out.mkdir()
-    for node in cluster.initial_members:
+    for node in nodes:
         source = cluster.directory / f"n{node}"
         subprocess.run(["cp", "-a", "--sparse=always", source, out], check=True)
 
@@ -78,15 +83,25 @@ def save(cluster: Cluster, out: pathlib.Path) -> None:
 def stop_and_kill(cluster: Cluster, out: pathlib.Path) -> None:
     for node in cluster.initial_members:
         cluster.end(node, signal.SIGTERM)
-    save(cluster, out / "stopped")
+    save(cluster, "123", out / "stopped")
 
-    for node in [cluster.launch(node) for node in cluster.initial_members]:
-        node.await_ready()
+    for process in [cluster.launch(node) for node in cluster.initial_members]:
+        process.await_ready()
     cluster.ctl("transfer", "1")
     last = cluster.ctl("create", sample.LAST, "--kind=unique", "--output=json")
     (out / "revision").write_text(f"{json.loads(last)['revision']}\n")
     cluster.end_all()
-    save(cluster, out / "killed")
+    save(cluster, "123", out / "killed")
+
+
+def restore(cluster: Cluster, out: pathlib.Path) -> None:
+    shutil.rmtree(cluster.directory / "n1")
+    done = cluster.run_registryd("1", "restore", str(out / "backup"), "--now")
+    assert done.returncode == 0, done.stderr
+    cluster.start("1")
+    cluster.ctl("create", sample.LAST, "--kind=unique")
+    cluster.end("1", signal.SIGTERM)
+    save(cluster, "1", out / "restored")
 
 
 def main(release: str, programs: str, *host: str) -> None:
@@ -101,6 +116,7 @@ def main(release: str, programs: str, *host: str) -> None:
         out.mkdir()
         fill(cluster, list(host), out)
         stop_and_kill(cluster, out)
+        restore(cluster, out)
         options = ["--sparse", "--sort=name", "--numeric-owner"]
         options += ["--exclude=traces"]  # testdata/recordings has recordings.
         subprocess.run(["tar", "-C", out, *options, "-cJf", target, "."], check=True)

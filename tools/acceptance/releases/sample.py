@@ -6,13 +6,16 @@ KINDS = {"services": "unique", "workers": "duplicate", "notes": "unique"}
 # The large values cause a snapshot.
 LARGE = "x" * 60_000
 NAMES: list[Name] = [
-    *({"registry": "services", "key": str(n), "value": LARGE} for n in range(30)),
+    {"registry": "services", "key": str(n), "value": LARGE} for n in range(30)
+]
+NAMES += [
     {"registry": "services", "key": "zo\u00eb", "value": 7},
     {"registry": "workers", "key": "pool", "value": "a"},
 ]
-# This name is only in the Raft log. The export and the backup lack it.
-LATE: Name = {"registry": "services", "key": "late", "value": "b"}
-# The newest write creates this registry. Only the killed nodes have it.
+# The export and the backup lack what follows. The Raft log updates this name, removes
+# another, and gives a session with a lease the name `held` in the registry `leases`.
+LATE: Name = {"registry": "services", "key": "late", "value": 2}
+# The newest write creates this registry. The stopped nodes lack it.
 LAST = "last"
 
 # The first release whose sample has each feature.

@@ -46,6 +46,10 @@ class StoredData:
         for node in [self.cluster.launch(node) for node in nodes]:
             node.await_ready()
 
+    def last_point(self, source):
+        past = json.loads(self.ctl("past", "range", source, "--output=json"))
+        return f"--revision={past['ranges'][0]['last']}"
+
     def assert_names(self, *more):
         exported = "".join(self.ctl("export", registry) for registry in sample.KINDS)
         self.assertCountEqual(names_in(exported), [*sample.NAMES, *more])
@@ -72,6 +76,7 @@ class StoredData:
         self.install("stopped", "123")
         self.start("123")
         self.assert_everything(sample.LATE)
+        self.assertEqual(self.ctl("lookup", "leases", "held", "--output=value"), "c\n")
         # Importing a message needs cluster version 6.
         until(lambda: self.cluster.metrics("1").get("cluster_version") >= 6)
         self.ctl("import", "-", "--create=unique", text=json.dumps(MESSAGE))
@@ -86,10 +91,13 @@ class StoredData:
         self.install("killed", "23")
         self.start("23")
         self.assert_everything(sample.LATE)
+        self.assertEqual(self.ctl("lookup", "leases", "held", "--output=value"), "c\n")
         self.assertIn(sample.LAST, self.ctl("registries"))
 
     def test_one_disk_is_recovered_and_the_other_nodes_join(self):
         self.install("killed", "1")
+        look = self.cluster.run_registryd("1", "recover")
+        self.assertEqual((look.returncode, "  rank " in look.stdout), (0, True), look)
         done = self.cluster.run_registryd("1", "recover", "--go", "--now")
         self.assertEqual(done.returncode, 0, done.stderr)
         self.start("1")
@@ -104,6 +112,11 @@ class StoredData:
 
     def test_the_past_is_read_from_a_directory(self):
         source = f"--from={self.files}/killed/n1"
+        proven = self.cluster.run_ctl(
+            "past", "export", "services", source, self.last_point(source), text=True
+        )
+        self.assertEqual(json.loads(proven.stdout)["registry"], "services")
+        self.assertEqual("time unknown" in proven.stderr, not self.has("plan"))
         newest = "--revision=" + (self.files / "revision").read_text().strip()
         words = "past", "export", sample.LAST, source, newest, "--uncommitted"
         exported = self.ctl(*words)
@@ -133,11 +146,15 @@ class WithBackup(WithExport):
         self.start("1")
         self.assert_everything()
 
+    def test_a_restored_node_serves_again(self):
+        self.install("restored", "1")
+        self.start("1")
+        self.assert_everything()
+        self.assertIn(sample.LAST, self.ctl("registries"))
+
     def test_the_backup_has_the_state_of_the_directories(self):
         backup = f"--from={self.files}/backup"
-        past = json.loads(self.ctl("past", "range", backup, "--output=json"))
-        point = f"--revision={past['ranges'][0]['last']}"
-        words = "past", "backup", str(self.files / "b"), point
+        words = "past", "backup", str(self.files / "b"), self.last_point(backup)
         sources = backup, f"--from={self.files}/killed/n1"
         digests = [self.ctl(*words, source).split("digest")[1] for source in sources]
         self.assertEqual(*digests)
