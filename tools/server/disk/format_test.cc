@@ -201,7 +201,8 @@ TEST_F(FormatTest, NodesThatWereNotToldToJoin) {
     Stop(node);
     Paste(lines);
     Start(node, {1, 2, 3});
-    EXPECT_EQ(Ctl("member add " + Member(node) + " --wait").code, 0);
+    const Ran added = Ctl("member add " + Member(node) + " --wait");
+    EXPECT_EQ(added.code, 0) << added.out;
   }
   Stop(1);
   ExpectKept("a");
@@ -233,7 +234,8 @@ TEST_F(FormatTest, BesideASurvivorThatCameBackBefore) {
     Stop(node);
     Paste(lines);
     Start(node, {1, 2, 3});
-    EXPECT_EQ(Ctl("member add " + Member(node) + " --wait").code, 0);
+    const Ran added = Ctl("member add " + Member(node) + " --wait");
+    EXPECT_EQ(added.code, 0) << added.out;
   }
   ExpectKept("a");
 }
