@@ -12,8 +12,8 @@ NAMES += [
     {"registry": "services", "key": "zo\u00eb", "value": 7},
     {"registry": "workers", "key": "pool", "value": "a"},
 ]
-# The export and the backup lack what follows. The Raft log updates this name, removes
-# another, and gives a session with a lease the name `held` in the registry `leases`.
+# These changes came after the export and the backup: the name LATE was registered and
+# updated, another was removed, and a session with a lease got `held` in `leases`.
 LATE: Name = {"registry": "services", "key": "late", "value": 2}
 # The newest write creates this registry. The stopped nodes lack it.
 LAST = "last"
