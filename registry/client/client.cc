@@ -386,24 +386,20 @@ Failure Client::CommandRefusalOf(Command* command,
   return {error, detail};
 }
 
+template <typename Request, typename Reply>
+static bool Match(const auto& body, const CallResult& result) {
+  return std::holds_alternative<Request>(body) &&
+         std::holds_alternative<Reply>(result);
+}
+
 bool Client::Fits(const Body& body, const CallResult& result) {
-  if (std::holds_alternative<Failure>(result)) return true;
-  if (std::holds_alternative<Command>(body)) {
-    return std::holds_alternative<CommandReply>(result);
-  }
-  if (std::holds_alternative<ReadRequest>(body)) {
-    return std::holds_alternative<ReadReply>(result);
-  }
-  if (std::holds_alternative<TransferRequest>(body)) {
-    return std::holds_alternative<TransferReply>(result);
-  }
-  if (std::holds_alternative<ChangeMembersRequest>(body)) {
-    return std::holds_alternative<ChangeMembersReply>(result);
-  }
-  if (std::holds_alternative<KeepAliveRequest>(body)) {
-    return std::holds_alternative<KeepAliveReply>(result);
-  }
-  return std::holds_alternative<StatusReply>(result);
+  return std::holds_alternative<Failure>(result) ||
+         Match<Command, CommandReply>(body, result) ||
+         Match<ReadRequest, ReadReply>(body, result) ||
+         Match<TransferRequest, TransferReply>(body, result) ||
+         Match<ChangeMembersRequest, ChangeMembersReply>(body, result) ||
+         Match<KeepAliveRequest, KeepAliveReply>(body, result) ||
+         Match<StatusRequest, StatusReply>(body, result);
 }
 
 void Client::OnCallResponse(LaneState* lane, CallId id,
@@ -458,12 +454,15 @@ void Client::OnCallResponse(LaneState* lane, CallId id,
 }
 
 void Client::Requeue(CallId id, ClientEffects* effects) {
-  const Call& call = calls_.at(id);
+  Call& call = calls_.at(id);
   const auto* command = std::get_if<Command>(&call.body);
   if (command != nullptr && command->session != sessions_[call.session].id) {
     GiveUp(id, Error::kSessionExpired, "the session is no more", effects);
     return;
   }
+  // A request without changes only lists the members, so it can be repeated.
+  const auto* members = std::get_if<ChangeMembersRequest>(&call.body);
+  if (members != nullptr && members->changes.empty()) call.maybe_done = false;
   if (IsAboutCluster(call.body) && call.maybe_done) {
     GiveUp(id, Error::kOutcomeUnknown, trouble_, effects);
     return;

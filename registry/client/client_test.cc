@@ -481,6 +481,18 @@ TEST(ClientTest, TheQueueIsBounded) {
   EXPECT_EQ(hand.requests.size(), 3u);
 }
 
+TEST(ClientTest, AListOfMembersIsRequestedAgainButAChangeIsNot) {
+  Hand hand;
+  hand.OpenSessionNow();
+  hand.Start(1, ChangeMembersRequest{{{.node = {2, 1}}}});
+  hand.Start(2, ChangeMembersRequest{});
+  hand.Reconnect();
+  EXPECT_EQ(hand.ResultOf(1), Error::kOutcomeUnknown);
+  ASSERT_FALSE(hand.done.contains(2));
+  hand.Answer(hand.last(), ChangeMembersReply{});
+  EXPECT_EQ(hand.ResultOf(2), Error::kOk);
+}
+
 // A member that owes too many answers at once closes the link, and so would the
 // next one (simulate --seed=705319 at 7fa86fe).
 TEST(ClientTest, AfterABrokenLinkFewerAreSentAtOnce) {

@@ -186,8 +186,8 @@ void SayWhoDoesNotVote(const registry::ChangeMembersReply& reply) {
   }
 }
 
-// These requests wait for several syncs, and are never repeated after a
-// silence.
+// A change of members or a transfer waits for several syncs, and is never
+// repeated after a silence.
 registry::ClientOptions PatientOptions(const Invocation& ctl) {
   registry::ClientOptions options = ctl.ReadOptions();
   options.attempt_timeout = raft::Millis(12'000);
