@@ -1,7 +1,10 @@
 // The cost of replacing a killed leader of five nodes with default timeouts.
+#include <array>
 #include <cstdint>
 #include <iostream>
 #include <optional>
+#include <string>
+#include <variant>
 
 #include "gtest/gtest.h"
 #include "raft/testing/long_suite.h"
@@ -70,6 +73,47 @@ TEST(FailoverTest, DistantNodesRarelyNeedMoreThanTwoTerms) {
   const Failovers distant =
       MeasureFailovers({.distance = {.round_trip_us = 80'000}});
   EXPECT_GE(distant.within_two_terms, kFailovers * 9 / 10);
+}
+
+// The leader is killed, hands over or hangs, in turn.
+TEST(FailoverTest, IdleClientsKeepTheirNamesAndTokens) {
+  constexpr uint32_t kClients = 100;
+  constexpr int64_t kGapUs = 2'500'000;
+  const auto failures = static_cast<int64_t>(raft::Shortened(300, 12));
+  const int64_t end_us = (failures + 2) * kGapUs;
+  Scenario scenario{.seed = 1};
+  scenario.config = {.clients = kClients,
+                     .length_us = end_us + 2 * kGapUs,
+                     .lease_us = 10'000'000,
+                     .client_faults = false};
+  const std::array<Fault, 3> faults = {Crash{{Victim::kLeader}, false, 500'000},
+                                       TransferLeader{{Victim::kFollower}},
+                                       Pause{{Victim::kLeader}, 1'200'000}};
+  for (int64_t i = 0; i < failures; ++i) {
+    scenario.plan.faults.push_back({(i + 2) * kGapUs, faults[i % 3]});
+  }
+  scenario.plan.heal_at_us = end_us + kGapUs;
+  auto& operations = scenario.operations;
+  operations.push_back(
+      {2'000'000, 0, registry::Operation(registry::CreateRegistry{"idle"})});
+  for (uint32_t client = 0; client < kClients; ++client) {
+    const registry::Register name{"idle", std::to_string(client)};
+    operations.push_back({3'000'000, client, registry::Operation(name)});
+  }
+  for (uint32_t client = 0; client < kClients; ++client) {
+    const registry::Lookup name{"idle", std::to_string(client)};
+    operations.push_back({end_us, client, registry::ReadOperation(name)});
+  }
+  const SimulationResult result = Simulate(scenario);
+  for (const Violation& one : result.violations) ADD_FAILURE() << one.text;
+  EXPECT_GE(result.leaders_lost(), static_cast<uint64_t>(failures));
+  for (size_t i = 1; i <= kClients; ++i) {
+    const auto& held = std::get<registry::CommandReply>(result.responses.at(i));
+    const auto& found =
+        std::get<registry::ReadReply>(result.responses.at(i + kClients));
+    ASSERT_EQ(found.registrations.size(), 1U) << i;
+    EXPECT_EQ(found.registrations[0].revision, held.revision) << i;
+  }
 }
 
 TEST(FailoverTest, NearbyNodesAreAsFastAsInVersion5) {

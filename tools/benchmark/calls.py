@@ -4,7 +4,7 @@ import contextlib
 import functools
 import itertools
 
-from benchmark import erlang, library, processes, report, throughput
+from benchmark import erlang, library, processes, report
 from benchmark.actors import IN_FLIGHT
 from benchmark.deployment import App, Deployment
 from benchmark.settings import Settings
@@ -63,7 +63,7 @@ def _measure(settings: Settings, stack: contextlib.ExitStack) -> library.Rows:
     return rows
 
 
-def paths(settings: Settings) -> list[report.Comparison]:
+def paths(settings: Settings) -> None:
     with contextlib.ExitStack() as stack:
         rows = _measure(settings, stack)
     report.paragraph(
@@ -74,4 +74,3 @@ def paths(settings: Settings) -> list[report.Comparison]:
         "ratio's left."
     )
     library.print_rows(rows)
-    return throughput.calls(settings)

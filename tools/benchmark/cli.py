@@ -12,7 +12,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from benchmark import actors, bulk, cpu, features, latency, machine, peers, report
-from benchmark import bystander, fleet, holders, interference, messages, scaling
+from benchmark import fleet, messages, scaling
 from benchmark import calls, erlang, library, past, subscriptions, throughput
 from benchmark.processes import BenchmarkError, find_tool, run, supervise
 from benchmark.settings import VALUE_BYTES, Settings
@@ -43,7 +43,6 @@ SECTIONS = {
     "steady": Section("A steady load", latency.steady_load),
     "open_loop": Section("Latency against throughput", latency.open_loop),
     "failover": Section("Leader failure", latency.failover, short_samples=True),
-    "bystander": Section("Latency beside heavy clients", bystander.under_heavy_work),
     "http": Section("HTTP", features.http),
     "tls": Section("TLS", features.tls, short_samples=True),
     "embedded": Section("Embedded nodes", features.embedded, short_samples=True),
@@ -53,10 +52,6 @@ SECTIONS = {
     "recorder": Section("Flight recorder", features.recorder, default=False),
     "streams": Section("Event streams", features.streams, default=False),
     "backup_peak": Section("Peak latency in a backup", bulk.backup_peak, default=False),
-    "snapshots": Section("Snapshots", interference.snapshots, default=False),
-    "watches": Section("Many watches", interference.watches, default=False),
-    "holders": Section("Held names under failures", holders.names, default=False),
-    "servers": Section("Failover of a server", holders.servers, default=False),
     "fleet": Section("A fleet of services", fleet.services, default=False),
     "retention": Section("Cost of past states", past.retention, default=False),
     "past_p99": Section("Latency with past states", past.latency, default=False),
@@ -99,13 +94,6 @@ def _parser() -> argparse.ArgumentParser:
     add("--seconds", type=float, metavar="S", help="length of a sample (default: 1)")
     add("--names", type=int, metavar="N", help="names to import (default: 1000000)")
     add(
-        "--stops",
-        type=int,
-        metavar="N",
-        help="number of clean shutdowns whose failover time the section `servers` "
-        "measures (default: 5)",
-    )
-    add(
         "--clients",
         type=int,
         metavar="N",
@@ -145,10 +133,9 @@ def _parser() -> argparse.ArgumentParser:
 def parse(argv: list[str]) -> argparse.Namespace:
     parser = _parser()
     if parser.parse_args(argv).smoke:
-        parser.set_defaults(rounds=1, seconds=0.2, names=2_000, stops=2, clients=20)
+        parser.set_defaults(rounds=1, seconds=0.2, names=2_000, clients=20)
     else:
-        parser.set_defaults(rounds=5, seconds=1.0, names=1_000_000, stops=5)
-        parser.set_defaults(clients=5_000)
+        parser.set_defaults(rounds=5, seconds=1.0, names=1_000_000, clients=5_000)
     args = parser.parse_args(argv)
     if args.rounds < 1:
         parser.error("--rounds must be at least 1")
@@ -156,8 +143,6 @@ def parse(argv: list[str]) -> argparse.Namespace:
         parser.error("--seconds must be between 0.1 and 300")
     if args.names < 1_000:
         parser.error("--names must be at least 1000")
-    if not 1 <= args.stops <= 100:
-        parser.error("--stops must be between 1 and 100")
     if args.clients < 20 or args.clients % fleet.INSTANCES:
         parser.error("--clients must be at least 20 and divisible by 10")
     args.sections = [name for name, section in SECTIONS.items() if section.default]
@@ -208,7 +193,6 @@ def _settings(args: argparse.Namespace) -> Settings:
         etcd=peers.find_etcd(str(etcd)) if etcd else None,
         erlang=erlang.find_erlang(str(erl)) if erl else None,
         baseline=_find_release(args.baseline, binaries) if args.baseline else None,
-        stops=args.stops,
         clients=args.clients,
     )
 
@@ -216,14 +200,11 @@ def _settings(args: argparse.Namespace) -> Settings:
 def _check_requirements(args: argparse.Namespace, settings: Settings) -> None:
     """Reports what is missing before the run, rather than minutes into it."""
     sections = set(args.sections)
-    programs = {"calls": "call_cost", "embedded": "app"}
+    programs = {"calls": "shared_actor_app", "embedded": "app"}
     of_actors = ("actors", "overload", "messages", "timers", "handlers", "subscribers")
     for section in ("library", "fleet", *GROUPS["past"], *of_actors):
         programs[section] = "shared_actor_app"
-    for section in ("snapshots", "watches", "holders", "servers"):
-        programs[section] = "benchmark_clients"
-    programs["bystander"] = "cost_load"
-    for section, program in (*programs.items(), ("calls", "shared_actor_app")):
+    for section, program in programs.items():
         if section in sections:
             settings.program(program)
     settings.program("registryctl")

@@ -18,7 +18,6 @@ from benchmark.parsing import Sample
 from benchmark.processes import run, wait_for
 from benchmark.settings import SONAME, SOURCES, VALUE_BYTES, Settings
 from cluster import Cluster
-from ports import free_ports
 
 REGISTRY = "s"
 REST_SECONDS = 5
@@ -196,35 +195,6 @@ class Deployment(Cluster):
         missing = [node for node in self.initial_members if node not in self.nodes]
         for process in [self.launch(node) for node in missing]:
             process.await_ready()
-
-    @contextlib.contextmanager
-    def joiner(self, node: int) -> Iterator[tuple[int, Callable[[], None]]]:
-        """Yields the PID of a new node, and a function that adds it as a learner."""
-        name = str(node)
-        peer, self.clients[name] = free_ports(2)
-        member = f"{name}=127.0.0.1:{peer}/127.0.0.1:{self.clients[name]}"
-        lines = (self.directory / "n1.conf").read_text().splitlines(keepends=True)
-        config = self.directory / f"n{name}.conf"
-        config.write_text("".join(s for s in lines if not s.startswith("http_")))
-        flags = [f"--config={config}", f"--data_dir={self.directory}/n{name}"]
-        flags += [f"--node={name}", f"--cluster={member}"]
-
-        def join() -> None:
-            applied = self.applied(self.leader())
-            self.ctl("member", "add", member, "--learner")
-            wait_for(
-                "the new member to catch up",
-                lambda: self.applied(name) >= applied,
-                interval=0.1,  # Faster polling would disturb the measurement.
-            )
-
-        run(self.registryd, "format", "--join", *flags)
-        with processes.spawn([self.registryd, *flags]) as process:
-            assert process.stdout
-            if not process.stdout.readline():
-                processes.finish(process)
-            yield process.pid, join
-            self.ctl("member", "remove", name)
 
     def _loadgen(self, load: Load, **overrides: object) -> list[str]:
         flags: dict[str, object] = {

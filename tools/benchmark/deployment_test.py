@@ -8,7 +8,7 @@ import unittest
 from unittest import mock
 
 import skip
-from benchmark import holders, processes
+from benchmark import processes
 from benchmark.deployment import REGISTRY, Deployment, Load
 from benchmark.processes import BenchmarkError, proc_bytes, proc_field, wait_for
 from benchmark.settings import SONAME, Settings
@@ -76,20 +76,6 @@ class DeploymentTest(unittest.TestCase):
         for flags in ({}, {"rate": 100_000}):
             sample = self.node.measure(Load("register", 3, 7), count=1000, **flags)
             self.assertEqual(sample.requests, 1000)
-
-    def test_the_check_of_idle_clients_detects_a_lost_name(self) -> None:
-        with self.node.app("benchmark_clients") as clients:
-            clients.command("hold", 3)
-            self.assertEqual(holders.check_names(clients, 3), 3)
-            self.node.ctl("unregister", REGISTRY, "holder-1", "--force")
-            with self.assertRaisesRegex(BenchmarkError, "kept 2 of 3 names"):
-                holders.check_names(clients, 3)
-
-    def test_a_failed_update_is_an_error(self) -> None:
-        with self.node.app("benchmark_clients") as writer:
-            with self.assertRaisesRegex(BenchmarkError, "an update failed: not_found"):
-                writer.command("updates", 100, 1, 0)
-                writer.command("latency")
 
     def test_a_release_runs_on_its_own_library(self) -> None:
         release = self.node.directory / "release"

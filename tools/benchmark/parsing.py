@@ -70,17 +70,6 @@ def redis_p50_us(output: str) -> float:
     return 1_000 * float(_groups(pattern, output, "the median of GET")[0])
 
 
-def call_cost(output: str) -> tuple[cpu.Rate, cpu.Rate]:
-    """Returns the rates of calls by name and of the echo."""
-    rates = _groups(r"\((\d+) calls/s\).*\((\d+)/s\)", output, "the call rates")
-    pattern = r"by name (\S+) \+ (\S+), echo (\S+) \+ (\S+)"
-    costs = [float(text) for text in _groups(pattern, output, "the CPU times")]
-    return (
-        cpu.Rate(int(rates[0]), cpu.Cost(*costs[:2]), threaded=True),
-        cpu.Rate(int(rates[1]), cpu.Cost(*costs[2:]), threaded=True),
-    )
-
-
 def version(program: str, output: str, minimum: tuple[int, int]) -> str:
     parts = _groups(r"(\d+)\.(\d+)\.(\d+)", output, f"the version of {program}")
     found = ".".join(parts)

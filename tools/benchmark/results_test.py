@@ -106,13 +106,6 @@ class ParsingTest(unittest.TestCase):
         output = '"test","rps","avg_latency_ms"\n"GET","96618.36","0.351"\n'
         self.assertEqual(parsing.redis_rate(output), 96618.36)
 
-    def test_call_cost(self):
-        output = "by name 12.5 us a call (80000 calls/s), echo 8.0 us (125000/s), ratio"
-        output += "\nCPU us per call: by name 9.50 + 11.00, echo 6.00 + 7.25\n"
-        rates = parsing.call_cost(output)
-        self.assertEqual(rates, (80_000, 125_000))
-        self.assertEqual([rate.cost for rate in rates], [(9.5, 11), (6, 7.25)])
-
     def test_a_build_that_is_slower_than_the_release_fails(self):
         throughput.check_not_slower([Comparison("reads", [96], "release", [100])])
         with self.assertRaisesRegex(BenchmarkError, "reads runs at 0.50"):
@@ -141,7 +134,7 @@ class ParsingTest(unittest.TestCase):
             parsing.version("etcd", "etcd Version: 3.4.23", (3, 5))
 
     def test_unexpected_output_is_an_error(self):
-        for parse in (parsing.load_result, parsing.redis_rate, parsing.call_cost):
+        for parse in (parsing.load_result, parsing.redis_rate):
             for output in ("", "{}", "7", "connection refused"):
                 self.assertRaises(BenchmarkError, parse, output)
 

@@ -31,7 +31,6 @@ class Settings:
     redis: Peer | None
     baseline: pathlib.Path | None = None  # the registryd of a release
     erlang: Peer | None = None
-    stops: int = 5
     clients: int = 5_000  # in the larger fleet
 
     @property

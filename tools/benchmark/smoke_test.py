@@ -60,7 +60,7 @@ class SmokeTest(unittest.TestCase):
         skip.program("wrk")
         output = self.finish(self.start("--large"), 0)
         sections = output.split("\n## ")[1:]
-        self.assertEqual(len(sections), 20)
+        self.assertEqual(len(sections), 19)
         for section in sections:
             self.assertRegex(section, r"\n\| [^|]+ \| [0.]*[1-9]")
         self.assertNotRegex(output, r"(?i)\b(target|met|missed)\b")
@@ -68,7 +68,7 @@ class SmokeTest(unittest.TestCase):
         self.assertEqual(len(re.findall(rf" \| {POSITIVE} \|\n", library)), 9)
         calls = re.findall(rf"process(?:es)?: [^|]+ \| {POSITIVE} \|\n", output)
         self.assertEqual(len(calls), 16)
-        self.assert_rates_have_costs("".join(sections), at_least=19)
+        self.assert_rates_have_costs("".join(sections), at_least=18)
         self.assertNotIn(self.directory, output)
 
     def assert_rates_have_costs(self, output: str, at_least: int) -> None:
@@ -79,20 +79,6 @@ class SmokeTest(unittest.TestCase):
             self.assertRegex(cells[2], COST, row)
             if "not run" not in cells[3]:
                 self.assertRegex(cells[4], COST, row)
-
-    def test_snapshots_and_watches(self) -> None:
-        output = self.finish(self.start("--only=snapshots,watches"), 0)
-        for row in ("saves a snapshot", "receives the state", "released", "p99, µs"):
-            pattern = rf"{row}[^|]* \| {POSITIVE} \| [a-z ]+: {POSITIVE}"
-            self.assertRegex(output, pattern)
-        self.assertRegex(output, rf"received\s{POSITIVE}\schanges")
-
-    def test_holders_and_servers(self) -> None:
-        output = self.finish(self.start("--only=holders,servers", "--stops=1"), 0)
-        self.assertIn("| Names kept with the same token | 10 of 10 |", output)
-        self.assertRegex(output, r"clients were idle \| ([3-9]|\d\d+) ")
-        for row in ("holder's name, ms", "after a kill, ms", "all successful"):
-            self.assertRegex(output, rf"{row} \| {POSITIVE}")
 
     def test_subscribers(self) -> None:
         output = self.finish(self.start("--only=subscribers"), 0)
@@ -139,7 +125,6 @@ class SmokeTest(unittest.TestCase):
             ("--rounds=0", 2, "--rounds must be at least 1"),
             ("--clients=25", 2, "--clients must be at least 20 and divisible by 10"),
             ("--only=security,release", 2, "'release' needs --baseline"),
-            ("--stops=0", 2, "--stops must be between 1 and 100"),
             (f"--baseline={missing}", 1, f"the baseline {missing} was not found"),
             (f"--etcd={missing}", 1, f"{missing} was not found"),
             (f"--bin={missing}", 1, f"is not in {missing}"),

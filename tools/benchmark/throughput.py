@@ -1,13 +1,12 @@
-"""Closed-loop throughput, compared with etcd, Redis, a TCP echo and a release."""
+"""Closed-loop throughput, compared with etcd, Redis and a release."""
 
 import contextlib
-import math
 from functools import partial
 
-from benchmark import parsing, report
+from benchmark import report
 from benchmark.deployment import Deployment, Load
 from benchmark.peers import Etcd, Redis
-from benchmark.processes import BenchmarkError, run
+from benchmark.processes import BenchmarkError
 from benchmark.report import Comparison
 from benchmark.settings import Settings
 from benchmark.stats import alternate, fastest, median_ratio, ratios
@@ -79,19 +78,6 @@ def lookups(settings: Settings) -> list[Comparison]:
         "without persistence, under load from `redis-benchmark`."
     )
     return rows
-
-
-def calls(settings: Settings) -> list[Comparison]:
-    argv = [settings.program("call_cost"), "--in_flight=64", "--bytes=64"]
-    argv.append(f"--seconds={math.ceil(2 * settings.seconds)}")
-    samples = [parsing.call_cost(run(*argv)) for _ in range(settings.rounds)]
-    by_name, echo = zip(*samples)
-    report.paragraph(
-        "Each call has a thread that waits for the response from another process. The "
-        "echo passes messages between threads in the same way. The CPU times are those "
-        "of the server's process and the caller's process."
-    )
-    return [Comparison("Calls by name/s, 64 in flight", by_name, "TCP echo", echo)]
 
 
 def check_not_slower(rows: list[Comparison]) -> None:
