@@ -382,14 +382,12 @@ TEST_F(SubscriptionsTest, EachOperationHasATimeout) {
   }
 }
 
-// The form that async.h recommends for g++ 12.
 Detached AddNote(Actors actors, std::string text, Responses* responses) {
   constexpr Method<Note, std::string> kAdd{"add"};
-  const Note note{.text = std::move(text)};
-  responses->Put(co_await AsyncCall(actors, "k", kAdd, note));
+  responses->Put(co_await AsyncCall(actors, "k", kAdd, {.text = text}));
 }
 
-TEST_F(SubscriptionsTest, ACoroutineCanPassANamedStruct) {
+TEST_F(SubscriptionsTest, ACoroutineCanPassAStructInBraces) {
   const ActorHost host = actors_.Host(Notes());
   const std::string text(100, 'x');
   AddNote(actors_, text, &responses_);

@@ -2,8 +2,8 @@
 
 The shared libraries of a conda-forge environment are copied into the installation. An
 application's search path gets only PUBLIC, so that it keeps its own OpenSSL and
-Protobuf. A build with Debian's libraries needs no copies (see older_libstdcxx.cc), and
-only loses its search path.
+Protobuf. A build with Debian's libraries needs no copies, and only loses its search
+path.
 """
 
 import os

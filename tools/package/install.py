@@ -48,7 +48,7 @@ SYSTEM_PREFIXES = ["/usr", "/usr/local"]
 def filled(text: str, place: str, values: dict[str, str]) -> str:
     """Fills in the @NAMES@. @UP@ leads from the file's directory to the prefix."""
     up = "/".join([".."] * place.count("/"))
-    values = values | {"UP": up, "MAJOR": values["VERSION"].partition(".")[0]}
+    values = values | {"UP": up}
     return re.sub(r"@(\w+)@", lambda name: values.get(name[1], ""), text)
 
 

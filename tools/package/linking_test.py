@@ -88,7 +88,7 @@ def setUpModule():
     lib = work / "moved/lib"
     args = install.parse(sys.argv[1:])
     files = [pathlib.Path(file) for file in args.files]
-    install.install(files, f"{work}/prefix", "lib", "1.3.0", args.soversion)
+    install.install(files, f"{work}/prefix", "lib", "2.3.0", args.soversion)
     (work / "prefix").rename(lib.parent)
     subprocess.check_call(["net/tls/make_certificates", work])
     (work / "program").rename(work / "tls")
@@ -160,20 +160,22 @@ class LinkingTest(unittest.TestCase):
             self.assertTrue(path.startswith(str(work)) or path in system, path)
         self.assertEqual(shell("grep -rlE 'raregistry/(env|gcc)-' moved || true"), "")
 
-    def test_installed_files_need_no_newer_runtime_than_in_release_1_7(self):
-        """If this fails, add the functions to :older_libstdcxx or :program_runtime."""
+    def test_installed_programs_need_no_runtime_of_the_compiler(self):
         if (lib / bundle.PUBLIC).exists():
-            skip.because("a conda-forge build gives applications its own runtime")
-        files = f"{lib}/libraregistry*.so {lib}/../bin/*"
-        symbols = shell(f"objdump -T {files}")
-        self.assertIn("GLIBCXX_3.4.2", symbols)
-        newer = r"GLIBCXX_3\.4\.(?:3[1-9]|[4-9]\d)|CXXABI_1\.3\.(?:1[4-9]|[2-9]\d)"
-        self.assertEqual(re.findall(f".*(?:{newer}|GCC_1[3-9]).*", symbols), [])
-        self.assertNotRegex(shell(f"objdump -p {files}"), "R(UN)?PATH")
+            skip.because("a conda-forge build installs its own runtime")
+        programs = f"{lib}/../bin/*"
+        symbols = shell(f"objdump -T {programs}")
+        self.assertIn("GLIBC_2.", symbols)
+        self.assertNotRegex(symbols, r"\*UND\*.*(GLIBCXX|CXXABI|GCC_1[3-9])")
+        headers = shell(f"objdump -p {programs} {lib}/libraregistry*.so")
+        self.assertNotRegex(headers, "R(UN)?PATH")
+        # Protobuf still loads the system's runtime, which may be older.
+        system = "LD_LIBRARY_PATH=/usr/lib/$(uname -m)-linux-gnu LD_BIND_NOW=1"
+        shell(f"for one in {programs}; do {system} $one --help || exit; done")
 
     def test_cmake_versions_and_ranges(self):
-        accepted = ["", "1.0", "1.3.0 EXACT", "0.9...2", "1.0...1.3", "1.3...<2"]
-        refused = ["0.9", "1.4", "2", "1.0...<1.3", "1.0...1.2", "1.4...2"]
+        accepted = ["", "1.8", "2.3.0 EXACT", "0.9...3", "1.0...2.3", "2.3...<3"]
+        refused = ["2.4", "3", "1.8 EXACT", "1.0...<2.3", "1.0...2.2", "2.4...3"]
         lines = ["cmake_minimum_required(VERSION 3.19)", "project(p NONE)"]
         for request in accepted + refused:
             lines += [

@@ -32,12 +32,6 @@
 // gets the result. In a chain of several `||`, put AsyncNext last, because Asio
 // can discard the result of an inner pair after its handlers have run.
 //
-// g++ 12 miscompiles a struct in braces inside a co_await expression, such as
-// `{.who = who}`: its strings are freed twice. Give the request a name:
-//
-//   const Bid bid{.who = who};
-//   auto reply = co_await AsyncCall(lots, "lot7", kBid, bid);
-//
 // Some tokens start an operation only when it is awaited, so the arguments are
 // copied. A Subscription or Held must exist until the operation has started.
 #ifndef RAREGISTRY_NET_LIBRARY_RAREGISTRY_ASYNC_H_

@@ -184,7 +184,7 @@ class ArchiveTest(unittest.TestCase):
         headers = run("objdump", "-p", self.work / "program", self.work / "faults")
         for name in re.findall(r"NEEDED\s+(\S+)", headers):
             self.assertRegex(name, f"{C_LIBRARY.pattern}|libstdc|libgcc_s")
-        self.assertRegex(self.files["MODULE.bazel"], rb'version = "1\.\d+\.\d+"')
+        self.assertRegex(self.files["MODULE.bazel"], rb'version = "\d+\.\d+\.\d+"')
         source = re.search(r'srcs = \["(.*)"', self.files["BUILD.bazel"].decode())
         self.assertIn(source[1], self.files)
 

@@ -13,6 +13,10 @@ _libraries = aspect(implementation = _libraries_impl)
 # logging_library.cc takes the place of these libraries.
 _COMPILED_HERE = ["-lspdlog", "-lfmt"]
 
+# See //tools/package:static_runtime. The archive's programs load no C++ library, so they take
+# only the parts of the runtime that they use.
+STATIC_RUNTIME = "-Wl,--whole-archive,-l:libstdc++.a,--no-whole-archive"
+
 # The libraries that a static libcrypto needs differ between Debian releases. The C library
 # stays dynamic, because it loads the host's modules to resolve names. Protobuf needs zlib.
 # conda-forge's g++ adds its own directory to the search path of every program.
@@ -41,7 +45,7 @@ def _static_program_impl(ctx):
     archives = []
     flags = []
     for linked in context.linker_inputs.to_list():
-        flags += [f for f in linked.user_link_flags if f not in flags + _COMPILED_HERE]
+        flags += [f for f in linked.user_link_flags if f not in flags + _COMPILED_HERE + [STATIC_RUNTIME]]
         for library in linked.libraries:
             archive = library.static_library or library.pic_static_library
             archives.append(archive)
