@@ -17,8 +17,7 @@ from raregistry._requests import Parameters, Reply, Request, call_timeout
 from raregistry._sessions import Purpose, Session, Sessions
 from raregistry._tasks import NEVER, Steps
 
-_REPEATS_SINCE = 5  # a cluster version
-_SESSION_PAUSE = 10.0  # after the cluster has refused a session, or is too old
+_SESSION_PAUSE = 10.0  # after the cluster has refused a session
 _SESSION_ENDED = "the caller's session has ended"
 # The node must give up a call first, or the cause of a failure would be lost.
 _SHARE_OF_TIMEOUT = 0.9
@@ -86,9 +85,7 @@ class ActorCalls:
             if isinstance(error, NoSpace) or not isinstance(error, Unavailable):
                 self._no_session_until = self._clock.now + _SESSION_PAUSE
             return None
-        if session.cluster_version < _REPEATS_SINCE:
-            self._no_session_until = self._clock.now + _SESSION_PAUSE
-        elif session.valid(self._clock.now):
+        if session.valid(self._clock.now):
             return session
         self._sessions.retire(session)
         self._sessions.leave(session)

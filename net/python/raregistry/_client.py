@@ -57,8 +57,7 @@ class Client:
       (RAREGISTRY_MACHINE, RAREGISTRY_PROGRAM). They default to the host name and
       "script[pid]".
     - `max_host_crashes` is the number of crashed hosts after which a call to an actor
-      or a subscription ends. The default is 3, and 0 means no limit. Nodes before
-      release 1.7 refuse this option.
+      or a subscription ends. The default is 3, and 0 means no limit.
     """
 
     def __init__(

@@ -94,7 +94,7 @@ class ClientCore:
         for warning in _variables.new_warnings(os.environ):
             _log.warn(warning)
         _log.warn_once_of_gevent()
-        self.actor_options: Parameters = {}  # older nodes refuse unknown parameters
+        self.actor_options: Parameters = {}
         if max_host_crashes is not None:
             if type(max_host_crashes) is not int:
                 raise TypeError("max_host_crashes must be an integer")

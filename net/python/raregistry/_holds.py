@@ -1,9 +1,9 @@
 """Holds and locks, from the first request to the release. This module does no I/O.
 
-Each attempt to get a name is a `Claim` with an identity that is never used again: a
-process number, or a whole session below cluster version 4. A late request of one claim
-therefore cannot affect another, and only the cluster decides who holds a name. Every
-claim is withdrawn in the end, whether it was granted, refused or never answered.
+Each attempt to get a name is a `Claim` with a process number that is never used again.
+A late request of one claim therefore cannot affect another, and only the cluster
+decides who holds a name. Every claim is withdrawn in the end, whether it was granted,
+refused or never answered.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from raregistry._answers import to_bytes, to_registration, unknown_outcome
 from raregistry._nodes import LONG_POLL, Nodes
 from raregistry._requests import Parameters, Reply, Request, duration
 from raregistry._requests import lookup_request, value_request
-from raregistry._sessions import REMOVALS_SINCE, RETRY_PAUSE, Purpose, Session, Sessions
+from raregistry._sessions import RETRY_PAUSE, Purpose, Session, Sessions
 from raregistry._tasks import NEVER, Gate, Signal, Steps, Task, Ticket, Wait
 
 _CLAIMS_MAX = 3  # for one call of `hold`
@@ -31,9 +31,7 @@ class Claim:
         self.session = session
         self.process = process
         self.gaps = session.gaps  # when the name was last checked
-        self.where: Parameters = {**hold.name, "session": session.name}
-        if process:
-            self.where["process"] = process
+        self.where: Parameters = dict(hold.name, session=session.name, process=process)
         self.registration: Optional[Registration] = None
         self.lapses = 0  # of the session, when the name was granted
         self.late_values: set[Value] = set()  # of PUTs that may still arrive
@@ -317,10 +315,6 @@ class Holds:
         known = hold.value in claim.late_values
         claim.late_values.add(hold.value)
         if queued:
-            if not claim.session.has_processes:
-                # The node renews this session during the wait, also for a frozen
-                # client, which could then get the lock long after its lease.
-                end = min(end, self._clock.now + self._sessions.lease)
             reply = yield from self._nodes.poll(build, end)
         else:
             reply = yield from self._nodes.send(build(0))
@@ -356,7 +350,7 @@ class Holds:
         self._granted += 1
         try:
             while True:
-                rounds = self._renewals_per_check(hold, session)
+                rounds = self._renewals_per_check(hold)
                 due = clock.now + rounds * self._sessions.lease / 3
                 while True:
                     if session.ended or (hold.is_lock and not hold.valid(clock.now)):
@@ -381,10 +375,10 @@ class Holds:
             hold.granted = None
             hold.changed.notify()
 
-    def _renewals_per_check(self, hold: Hold, session: Session) -> int:
+    def _renewals_per_check(self, hold: Hold) -> int:
         """A check returns the value, so checks alone could fill a slow link."""
         rounds = 1 + self._granted // _CHECKS_PER_RENEWAL
-        if self._nodes.window.slow and session.cluster_version >= REMOVALS_SINCE:
+        if self._nodes.window.slow:
             size = self._granted * len(to_bytes(hold.value))
             rounds += size // _CHECKED_BYTES_PER_RENEWAL
         return rounds
@@ -466,7 +460,7 @@ class Holds:
         write, and `sequence` when another hold of the session does."""
         assert claim.registration is not None
         where = dict(claim.where)
-        if claim.contended and claim.session.has_processes:
+        if claim.contended:
             where["sequence"] = next(claim.session.numbers)
         else:
             where["expect"] = claim.registration.modified
@@ -493,8 +487,7 @@ class Holds:
     def _claim(self, hold: Hold) -> Steps[Claim]:
         purpose = Purpose.LOCKS if hold.is_lock else Purpose.HOLDS
         session = yield from self._sessions.join(purpose)
-        process = next(session.numbers) if session.has_processes else 0
-        hold.claim = Claim(hold, session, process)
+        hold.claim = Claim(hold, session, next(session.numbers))
         return hold.claim
 
     def _is_current(self, claim: Claim, reply: Reply) -> bool:
@@ -522,16 +515,14 @@ class Holds:
         return claim.withdrawn
 
     def _withdraw(self, hold: Hold, claim: Claim) -> Steps[None]:
-        session, shared = claim.session, claim.session.has_processes
+        session = claim.session
         # Even a refused claim is fenced: a proxy may have sent its PUT to two nodes.
         done = False
-        # The end of a private session would suffice, but watchers would then see a
-        # different reason for the change.
-        if not session.ended and (shared or claim.registration):
+        if not session.ended:
             done = yield from self._delete("/v1/names", claim.where)
         self._sessions.leave(session)
-        while not session.gone and not (done and shared):
-            if session.ended or not shared:
+        while not session.gone and not done:
+            if session.ended:
                 yield Wait(NEVER, session.changed)
                 continue
             where = {"process": claim.where["process"]}

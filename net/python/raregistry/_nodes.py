@@ -31,6 +31,7 @@ _ATTEMPTS_OPEN_MAX = 3
 _RENEWALS_OPEN_MAX = 8  # their attempts follow each other more closely
 _SHORT_POLLS_PER_SECOND = 200
 _HOST_CRASHES_MAX = 3  # the default of the nodes
+_NEEDS_VERSION = "needs cluster version "
 _NOT_RELAYED = "this node did not relay the call: "
 
 
@@ -76,6 +77,7 @@ class Nodes:
         request: Union[Request, Callable[[], Request]],
         gate: Optional[Gate] = None,
         patience: float = 0,
+        open_max: int = _ATTEMPTS_OPEN_MAX,
     ) -> Steps[Reply]:
         """Returns the cluster's decision, or raises Unavailable or OutcomeUnknown.
 
@@ -87,6 +89,7 @@ class Nodes:
             if isinstance(request, Request) and in_window:
                 deadline = yield from self._prepare(request, deadline)
             retries = _Retries(self, request, patience or self.patience, in_window)
+            retries.open_max = open_max
             return (yield from retries.run(deadline))
 
     def renew(
@@ -312,7 +315,7 @@ class Nodes:
 class _Retries:
     """The attempts of one request."""
 
-    _open_max = _ATTEMPTS_OPEN_MAX
+    open_max = _ATTEMPTS_OPEN_MAX
 
     def __init__(
         self,
@@ -333,6 +336,7 @@ class _Retries:
         self._not_before = -NEVER
         self._error: Optional[Error] = None
         self._doubtful = False
+        self._version_wait = 0.0  # how long a node has waited for the cluster version
 
     def run(self, deadline: float) -> Steps[Reply]:
         try:
@@ -340,7 +344,7 @@ class _Retries:
             first_deadline = deadline  # a page that keeps breaking off must fail
             while True:
                 end = deadline + self._overtime()
-                yield Wait(min(end, self._next_attempt()), self._signal)
+                yield Wait(min(end, self._next_attempt(deadline)), self._signal)
                 reply = self._collect()
                 if reply is not None:
                     return reply
@@ -350,7 +354,7 @@ class _Retries:
                         deadline = max(deadline, one.advanced + self._nodes.timeout)
                 if self._clock.now >= deadline + self._overtime():
                     raise self._give_up()
-                if self._clock.now >= self._next_attempt():
+                if self._clock.now >= self._next_attempt(deadline):
                     self._attempt()
         finally:
             # A cancelled long poll may have reached the client's own cluster.
@@ -364,13 +368,16 @@ class _Retries:
     def _overtime(self) -> float:
         return max((one.request.overtime for one in self._open if one.sent), default=0)
 
-    def _next_attempt(self) -> float:
+    def _next_attempt(self, deadline: float) -> float:
         due = self._not_before
         if self._open and not self._open[-1].overdue:
             due = self._due(self._open[-1])
         for exchange in self._open:
             due = max(due, exchange.advanced + self._patience)
-        return due
+        # An attempt that is open at the deadline would make the outcome unknown.
+        wait = self._version_wait
+        last = deadline - wait - min(wait / 4, 0.5) if wait else NEVER
+        return due if max(due, self._clock.now) < last else NEVER
 
     def _due(self, exchange: Exchange) -> float:
         if exchange.sent and not exchange.request.repeatable:
@@ -394,7 +401,7 @@ class _Retries:
         while nodes.current in busy and len(busy) < len(nodes.addresses):
             nodes.leave(nodes.current)
         while self._open and (
-            len(self._open) >= self._open_max or not self._open[0].request.repeatable
+            len(self._open) >= self.open_max or not self._open[0].request.repeatable
         ):
             self._abandon(self._open.pop(0))
         self._open.append(nodes.start(nodes.current, self._build(), self._signal))
@@ -450,6 +457,9 @@ class _Retries:
         if error.name or self._error is None or not self._error.name:
             self._error = error
         self._doubtful |= isinstance(error, OutcomeUnknown)
+        # The outcome of a request for a session does not matter to its sender.
+        if _NEEDS_VERSION in error.detail and exchange.request.expects != "session":
+            self._version_wait = self._clock.now - exchange.started
         if not exchange.inconclusive:
             self._refusals = 0
         if self._is_final(exchange.request, error):
@@ -515,7 +525,7 @@ class _ActorCall(_Retries):
 class _Renewal(_Retries):
     """The attempts of one call of `Nodes.renew`."""
 
-    _open_max = _RENEWALS_OPEN_MAX
+    open_max = _RENEWALS_OPEN_MAX
 
     def __init__(
         self,

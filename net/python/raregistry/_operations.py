@@ -9,15 +9,14 @@ from collections.abc import Sequence
 from typing import Optional
 
 from raregistry._answers import Change, Json, NotFound, Registration, Unavailable
-from raregistry._answers import Invalid, to_registration, unknown_outcome
+from raregistry._answers import to_registration, unknown_outcome
 from raregistry._nodes import Nodes
 from raregistry._outages import Outages, Warn
 from raregistry._requests import Parameters, Reply, Request, duration, lookup_request
 from raregistry._requests import call_timeout
-from raregistry._sessions import RETRY_PAUSE, Purpose, Session, Sessions
+from raregistry._sessions import RETRY_PAUSE, Purpose, Sessions
 from raregistry._tasks import NEVER, Gate, Steps
 
-_MESSAGES_SINCE = 5  # a cluster version
 _CALL_OVERTIME_MAX = 0.5  # seconds
 _State = dict[tuple[str, int], Registration]  # by key and token
 
@@ -36,14 +35,7 @@ def call_server(nodes: Nodes, request: Request) -> Steps[bytes]:
     # The node names the cause of a failure only when that timeout has expired.
     overtime = min(_CALL_OVERTIME_MAX, nodes.timeout / 4)
     timed = dataclasses.replace(request, parameters=where, overtime=overtime)
-    try:
-        return (yield from perform(nodes, timed)).body
-    except Invalid as error:
-        # A node of release 1.2 refuses the parameter before it relays the message.
-        # A refusal with a detail may come from a server that has handled the message.
-        if error.detail or "there is no parameter timeout" not in str(error):
-            raise
-    return (yield from perform(nodes, request)).body
+    return (yield from perform(nodes, timed)).body
 
 
 def cancel_message(nodes: Nodes, where: Parameters) -> Steps[bool]:
@@ -66,14 +58,7 @@ def wait(nodes: Nodes, name: Parameters, timeout: float) -> Steps[Registration]:
 
 def count_holders(nodes: Nodes, name: Parameters) -> Steps[int]:
     request = Request("GET", "/v1/names", {**name, "count": ""}, expects="count")
-    reply = yield from nodes.send(request)
-    if not reply.refused("invalid"):
-        return int(reply.accepted()["count"])
-    # Nodes of release 1.2 cannot count the holders of one key.
-    reply = yield from nodes.send(lookup_request(name))
-    if reply.refused("not_found", "key"):
-        return 0
-    return len(reply.accepted()["registrations"])
+    return int((yield from nodes.send(request)).accepted()["count"])
 
 
 @dataclasses.dataclass(frozen=True)
@@ -139,7 +124,6 @@ class Counters:
             where: Parameters = {**request.parameters, "session": session.name}
             where["sequence"] = next(session.numbers)
             if request.path == "/v1/messages":
-                yield from self._await_messages(session)
                 # `reply.doubtful` says better than the node whether this is a repeat.
                 where.update(session_number=session.number, first="true")
                 session.orders_messages = True
@@ -149,24 +133,6 @@ class Counters:
             return reply
         finally:
             self._sessions.leave(session)
-
-    def _await_messages(self, session: Session) -> Steps[None]:
-        """A new cluster reaches its version moments after it has started."""
-        clock = self._nodes.scheduler
-        deadline = clock.now + self._nodes.patience
-        while session.cluster_version < _MESSAGES_SINCE:
-            reply = yield from self._nodes.send(Request("GET", "/v1/status"))
-            version = reply.accepted().get("version", 0)
-            if version >= _MESSAGES_SINCE:
-                session.cluster_version = version
-            elif clock.now < deadline:
-                yield from clock.sleep(RETRY_PAUSE)
-            else:
-                raise Unavailable(
-                    f"messages need cluster version {_MESSAGES_SINCE}, but the cluster"
-                    f" is at version {version}: see `registryctl status`",
-                    "unavailable",
-                )
 
 
 class Watch:

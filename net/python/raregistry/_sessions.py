@@ -1,8 +1,7 @@
 """Sessions and their leases. This module does no I/O.
 
-From cluster version 4 on, all locks of a client share one session and all holds share
-another, and each uses its own process number. An older cluster knows only one process
-per session, so there each lock and each hold gets its own session.
+All locks of a client share one session and all holds share another. Each lock or hold
+uses its own process number.
 
 A session of holds is tied to a stream: the node ends the session when that connection
 closes, which frees the names of a killed program immediately. A session of locks has
@@ -23,10 +22,7 @@ from raregistry._nodes import Nodes
 from raregistry._requests import Exchange, Parameters, Reply, Request, duration
 from raregistry._tasks import NEVER, Gate, Signal, Steps, Task, Wait
 
-_PROCESSES_SINCE = 4  # a cluster version
-REMOVALS_SINCE = 6
 _LEASE_TRUSTED = 0.95  # the rest allows for clocks that run at different rates
-_STREAMS_MAX = 256  # further sessions of holds rely on their lease alone
 _UNANSWERED_KEPT = 8  # stream attempts, when a later one is confirmed
 _UNCONFIRMED_MAX = 64  # stream attempts; the client then gives the session up
 RETRY_PAUSE = 0.2
@@ -41,15 +37,12 @@ class Purpose(enum.Enum):
 
 
 class Session:
-    def __init__(self, purpose: Purpose, tied: bool) -> None:
+    def __init__(self, purpose: Purpose) -> None:
         self.purpose = purpose
-        self.tied = tied
+        self.tied = purpose is Purpose.HOLDS
         self.name = ""
         self.number = 0  # 0 until the session is open
-        self.cluster_version = 0  # the cluster has at least this version
-        self.has_processes = False
         self.users = 0
-        self.reserved = False  # for its first user, because it has no processes
         self.used = False  # since the last renewal
         # It stays open while unused, because only its own messages keep their order.
         self.orders_messages = False
@@ -93,11 +86,8 @@ class Sessions:
         self._clock = nodes.scheduler
         self._patience = min(nodes.patience, lease / 8)
         self._names = (f"{secret_prefix}-{number}" for number in itertools.count(1))
-        self._has_processes = True  # as far as the latest new session has shown
         self._identity = identity
-        self._sends_identity = True  # false while the nodes are known to refuse it
         self._joinable: dict[Purpose, Session] = {}
-        self._streams = 0
         self.disconnected = Signal()  # a node has closed an idle connection
         self.live: dict[Session, None] = {}
         self.keep_unused = True
@@ -118,8 +108,7 @@ class Sessions:
                     if self._clock.now >= until:
                         raise Unavailable("the session did not open in time")
                     yield Wait(until, session.changed)
-                if not session.ended and not session.reserved:
-                    session.reserved = not _is_shared(session)
+                if not session.ended:
                     joined = True
                     return session
             finally:
@@ -186,7 +175,6 @@ class Sessions:
         session.ended = True
         session.lease_end = -NEVER
         self.retire(session)
-        self._streams -= session.tied
         for task in session.tasks:
             task.cancel()
         for stream in session.streams:
@@ -200,12 +188,8 @@ class Sessions:
             self.end(session)
 
     def _create(self, purpose: Purpose) -> Session:
-        tied = purpose is Purpose.HOLDS and self._streams < _STREAMS_MAX
-        self._streams += tied
-        session = Session(purpose, tied)
+        session = self._joinable[purpose] = Session(purpose)
         self.live[session] = None
-        if self._has_processes or purpose is Purpose.COUNTERS:
-            self._joinable[purpose] = session
         session.tasks.append(self._clock.spawn(self._open(session)))
         return session
 
@@ -215,24 +199,22 @@ class Sessions:
             parameters["hold"] = ""
         return Request("PUT", path, parameters, expects="session", stream=stream)
 
-    def _send_opening(self, session: Session, identity: Parameters) -> Steps[Reply]:
+    def _send_opening(self, session: Session) -> Steps[Reply]:
         # Each attempt has its own name. A late attempt then opens an empty session
         # that expires, instead of reopening or taking over the one that is in use.
         def attempt() -> Request:
             path = f"/v1/sessions/{next(self._names)}"
             request = self._request(path, opens=True, stream=session.tied)
-            request.parameters.update(identity)
+            request.parameters.update(self._identity)
             return request
 
-        return (yield from self._nodes.send(attempt))
+        # The first attempt stays open until the timeout, because a node names a
+        # cluster version that is too low only shortly before then.
+        return (yield from self._nodes.send(attempt, open_max=4))
 
     def _open(self, session: Session) -> Steps[None]:
-        identity = self._identity if self._sends_identity else {}
         try:
-            reply = yield from self._send_opening(session, identity)
-            if identity and _refuses_identity(reply):
-                self._sends_identity = False
-                reply = yield from self._send_opening(session, {})
+            reply = yield from self._send_opening(session)
             fields = reply.accepted()
         except Error as error:
             if isinstance(error, OutcomeUnknown):  # no name can have been registered
@@ -245,20 +227,13 @@ class Sessions:
             return
         session.name = reply.exchange.request.path.rpartition("/")[2]
         session.number = fields["session"]
-        session.cluster_version = fields.get("cluster_version", 0)
-        session.has_processes = session.cluster_version >= _PROCESSES_SINCE
-        self._has_processes = session.has_processes
-        self._sends_identity |= session.has_processes  # the same cluster version
         if session.tied:
             session.streams = (reply.exchange,)
             session.tasks.append(self._clock.spawn(self._keep_stream(session)))
         self._extend(session, reply)
         session.tasks.append(self._clock.spawn(self._renew(session, reply)))
-        if _is_shared(session):
-            self._joinable.setdefault(session.purpose, session)
-            self._end_if_unused(session)
-        else:
-            self.retire(session)
+        self._joinable.setdefault(session.purpose, session)
+        self._end_if_unused(session)
 
     def _extend(self, session: Session, reply: Reply) -> None:
         """The lease counts from the moment at which the request was sent."""
@@ -271,14 +246,14 @@ class Sessions:
 
     def _renew(self, session: Session, opened: Reply) -> Steps[None]:
         due = opened.exchange.started + self.lease / 3
-        version, node = session.cluster_version, opened.exchange.node
+        node = opened.exchange.node
         while not session.ended:
             yield from self._await_renewal(session, due)
             if not (session.users or session.used or session.orders_messages):
                 return self.end(session)
             session.used = session.users > 0
             request = self._request(session.path, opens=False, stream=False)
-            if version >= REMOVALS_SINCE and session.purpose is not Purpose.COUNTERS:
+            if session.purpose is not Purpose.COUNTERS:
                 known = session.removals_known or session.number
                 request.parameters["removed_after"] = known
             reply = yield from self._keep_alive(session, request)
@@ -288,7 +263,7 @@ class Sessions:
                 due = self._clock.now + min(RETRY_PAUSE, self._patience)
                 continue
             due = reply.exchange.started + self.lease / 3
-            version, node = reply.fields.get("cluster_version", 0), reply.exchange.node
+            node = reply.exchange.node
             if removals := reply.fields.get("removals"):
                 session.removals_known = removals["through"]
                 session.removed.update(removals["processes"])
@@ -425,12 +400,3 @@ class Sessions:
         session.gone = True
         del self.live[session]
         session.changed.notify()
-
-
-def _refuses_identity(reply: Reply) -> bool:
-    """A node of release 1.2 refuses every parameter that it does not know."""
-    return "there is no parameter machine" in str(reply.refusal)
-
-
-def _is_shared(session: Session) -> bool:
-    return session.has_processes or session.purpose is Purpose.COUNTERS

@@ -18,10 +18,7 @@ def problem(status: int, error: str, detail: str = "cause") -> Response:
     return Response(status, json.dumps(fields).encode())
 
 
-def session(version: int) -> Response:
-    return Response(200, b'{"session":7,"cluster_version":%d}' % version)
-
-
+SESSION = Response(200, b'{"session":7}')
 OK = Response(200, b"ok")
 STORED = Response(200, b'{"id":"9216"}')
 LOST = Unavailable("connection reset")
@@ -31,7 +28,7 @@ STOPPING = "this node did not relay the call: it is shutting down"
 class ScriptedTest(unittest.TestCase):
     def setUp(self) -> None:
         self.machine = Machine(["a", "b", "c"], 10, 5, "secret", {})
-        self.session = session(5)
+        self.session = SESSION
         self.freezes = False
         self.options: Parameters = {}
         self.attempts: list[Parameters] = []
@@ -138,11 +135,9 @@ class ActorCallsTest(ScriptedTest):
         self.assertEqual(self.sent("session"), ["secret-1", "secret-2"])
 
     def test_a_call_without_a_session_is_sent_once(self) -> None:
-        for response in (session(4), problem(507, "no_space")):
-            self.setUp()
-            self.session = response
-            self.assertIsInstance(self.call(LOST), OutcomeUnknown)
-            self.assertEqual(set(self.attempts[0]), {"timeout"})
+        self.session = problem(507, "no_space")
+        self.assertIsInstance(self.call(LOST), OutcomeUnknown)
+        self.assertEqual(set(self.attempts[0]), {"timeout"})
 
 
 class ServerCallsTest(unittest.TestCase):
@@ -212,14 +207,6 @@ class MessagesTest(ScriptedTest):
                 now = self.machine.next_time()
         self.call(STORED)
         self.assertEqual(self.sent("session"), ["secret-1"])
-
-    def test_nothing_is_sent_until_the_cluster_has_the_version(self) -> None:
-        self.session = Response(200, b'{"session":7,"cluster_version":4,"version":4}')
-        error = self.call()
-        self.assertIsInstance(error, Unavailable)
-        self.assertIn("cluster version 5", str(error))
-        self.session = Response(200, b'{"session":7,"version":5}')
-        self.assertEqual(self.call(STORED), "9216")
 
 
 class CancelTest(ScriptedTest):

@@ -20,7 +20,7 @@ import urllib.parse
 from unittest import mock
 
 import raregistry.aio
-from raregistry import Invalid, OutcomeUnknown, _core, _log, _network
+from raregistry import OutcomeUnknown, _core, _log, _network
 from raregistry._endpoints import Credentials, parse_endpoints
 from raregistry._requests import Abort, Exchange, Request, Send
 from raregistry._tasks import Signal
@@ -30,7 +30,6 @@ HOLDER = {"value": "v", "revision": 1, "modified": 1, "session": 7, "process": 1
 # This response is a success for every request of the tests.
 SUCCESS = {
     "session": 7,
-    "cluster_version": 5,
     "ttl_ms": 600_000,
     "registration": HOLDER,
     "registrations": [{"key": "k", "registration": HOLDER}],
@@ -165,13 +164,6 @@ class ApiTest(NodeTest):
         for timeout in (30, math.inf):
             self.names(timeout).call("k")
         self.assertEqual(self.sent("timeout"), ["30000ms", "60000ms"])
-
-    def test_only_an_old_node_gets_the_call_again_without_the_timeout(self):
-        text = "there is no parameter timeout here"
-        self.node.script = [refusal("invalid", text), refusal("invalid", title=text)]
-        self.assertRaises(Invalid, self.names().call, "k")
-        self.names().call("k")
-        self.assertEqual(self.sent("timeout"), ["30000ms", "30000ms", None])
 
     def test_records_before_the_registry_exists(self):
         self.node.script = [refusal("not_found", "registry")] * 2

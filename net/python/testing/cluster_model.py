@@ -1,4 +1,4 @@
-"""A model of the cluster's HTTP API, as release 1.2.0 (version 3) or as version 4.
+"""A model of the cluster's HTTP API.
 
 It has one unique registry. The simulation decides when a request arrives; the model
 applies it at that moment.
@@ -67,8 +67,7 @@ def _value(request: Request) -> Any:
 
 
 class ClusterModel:
-    def __init__(self, version: int, ids: ClusterIds = ClusterIds()) -> None:
-        self.version = version
+    def __init__(self, ids: ClusterIds = ClusterIds()) -> None:
         self.ids = ids
         self.now = 0.0
         self.revision = 1
@@ -130,11 +129,6 @@ class ClusterModel:
         request, given = visit.request, visit.request.parameters
         if request.path == "/readyz":
             return Response(200, b"ok\n")
-        if "process" in given and self.version < 4:
-            return problem(400, "invalid")
-        if "machine" in given and self.version < 4:
-            title = "there is no parameter machine here"
-            return problem(400, "invalid", title=title)
         if request.method == "GET":
             return self._read(visit)
         self.revision += 1
@@ -155,7 +149,7 @@ class ClusterModel:
             return self._register(visit, session)
         if "hold" in given:
             visit.stream = session.stream = self.revision
-        more: Fields = {"cluster_version": self.version} if self.version >= 4 else {}
+        more: Fields = {}
         if "removed_after" in given:
             after = int(given["removed_after"])
             more["removals"] = {
@@ -206,7 +200,7 @@ class ClusterModel:
         holder = self.names.get(key)
         if self._is_fenced(session, process):
             return problem(409, "conflict", "process")
-        if holder is None:  # release 1.2.0 claims the name again, even after a DELETE
+        if holder is None:
             self.revision += 1
             return self._register(visit, session)
         if owner(holder) == (session.number, process):

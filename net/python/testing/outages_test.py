@@ -16,7 +16,7 @@ from world import LEASE, TIMEOUT, Client, World
 
 class NamesTest(unittest.TestCase):
     def setUp(self) -> None:
-        self.world = World(0, 6)
+        self.world = World(0)
         self.client = Client(self.world, "client")
         self.reports: list[str] = []
         self.client.machine.holds.on_lost = lambda hold: self.reports.append(hold.key)

@@ -67,16 +67,14 @@ class Use:
 class Simulation:
     """If `rule` is given, the run checks only the rules whose names start with it."""
 
-    def __init__(
-        self, seed: int, version: int, profile: Profile, rule: str = ""
-    ) -> None:
+    def __init__(self, seed: int, profile: Profile, rule: str = "") -> None:
         self._rule = rule
         self._seed = seed
-        self.world = World(seed, version)
+        self.world = World(seed)
         self.profile = profile
         self.random = self.world.random
         self.clients = [Client(self.world, f"client{n}") for n in range(2)]
-        named = self.world.cluster.ids.cluster if version >= 4 and seed % 3 else 0
+        named = self.world.cluster.ids.cluster if seed % 3 else 0
         self.clients.append(Client(self.world, "client2", cluster_id=named))
         if profile.far_node:
             self.world.distance[1] = _FAR
@@ -257,7 +255,7 @@ class Simulation:
         if kind != "recreated":
             ids = ClusterIds(1 if kind == "same token" else 2, 99)
             node = self.random.randrange(NODES)
-            world.foreign[node] = ClusterModel(world.cluster.version, ids)
+            world.foreign[node] = ClusterModel(ids)
             for client in self.clients:
                 world.close_connections(client)
         if kind in ("recreated", "both"):
@@ -336,18 +334,16 @@ class Simulation:
 
 
 def sweep(seeds: range) -> collections.Counter[str]:
-    """Runs each seed with each profile and version. Returns what the runs contained."""
+    """Runs each seed with each profile. Returns what the runs contained."""
     seen: collections.Counter[str] = collections.Counter()
     for seed in seeds:
         for name, profile in PROFILES.items():
-            for version in (4,) if profile.other_clusters else (3, 4):
-                simulation = Simulation(seed, version, profile)
-                try:
-                    simulation.run()
-                except Exception as error:
-                    where = f"seed {seed}, {name}, version {version}"
-                    raise Violation(f"{where}: {error}") from error
-                seen.update(simulation.seen, runs=1, requests=simulation.world.requests)
+            simulation = Simulation(seed, profile)
+            try:
+                simulation.run()
+            except Exception as error:
+                raise Violation(f"seed {seed}, {name}: {error}") from error
+            seen.update(simulation.seen, runs=1, requests=simulation.world.requests)
     return seen
 
 

@@ -8,7 +8,7 @@ from unittest import mock
 from cluster_model import ClusterModel, Visit, problem
 from raregistry import _holds, _nodes, _operations, _sessions
 from raregistry._cluster import OwnCluster
-from raregistry._holds import Hold, Holds
+from raregistry._holds import Claim, Hold, Holds
 from raregistry._machine import Call
 from raregistry._requests import ClusterIds, Request, lookup_request, value_request
 from raregistry._sessions import Session, Sessions
@@ -41,9 +41,27 @@ def one_identity():
         claim.withdrawn = True
         hold.changed.notify()
 
-    with mock.patch.object(_sessions, "_is_shared", lambda _: True):
+    def without_process(hold, session, _):
+        claim = Claim(hold, session, 0)
+        del claim.where["process"]
+        return claim
+
+    with mock.patch.object(_holds, "Claim", without_process):
         with mock.patch.object(Holds, "_withdraw", withdraw):
             yield
+
+
+class HeldBack(World):
+    """Each node refuses every request after it has waited for the cluster version."""
+
+    def __init__(self, wait):
+        super().__init__(0)
+        self.wait = wait
+
+    def _arrive(self, link):
+        link.cluster = self.cluster
+        refusal = problem(503, "unavailable", "needs cluster version 5")
+        self.at(self.now + self.wait, lambda: self._respond(link, refusal))
 
 
 class ScheduleTest(unittest.TestCase):
@@ -63,7 +81,7 @@ class ScheduleTest(unittest.TestCase):
     # The periodic lookups are as rare as with 10,000 names.
     @mock.patch.object(_holds, "_CHECKS_PER_RENEWAL", 0.01)
     def test_a_reported_removal_outlasts_failed_lookups(self):
-        world = World(0, 6)
+        world = World(0)
         hold = self.start(Client(world, "client"), "name")
         world.run(LEASE)
         self.assertIsNotNone(hold.granted)
@@ -75,40 +93,37 @@ class ScheduleTest(unittest.TestCase):
         self.assertIsNone(hold.granted)
 
     def test_only_a_lost_name_or_lock_is_reported(self):
-        for version in (3, 4):
-            world, lost = World(0, version), []
-            client = Client(world, "client")
-            holds = client.machine.holds
-            holds.on_lost = lambda hold: lost.append(hold.key)
-            released = self.start(client, "released", 0)
-            for key, wait in (("lock", 0), ("lock", 0), ("name", None)):
-                self.start(client, key, wait)
-            world.run(1)
-            client.do(lambda: holds.end(released))
-            client.paused_until = world.now + 2 * LEASE
-            world.run(3 * LEASE)
-            self.start(client, "closed", 0)
-            world.run(1)
-            client.do(lambda: client.machine.close(1, lambda *_: None))
-            world.run(LEASE)
-            self.assertCountEqual(lost, ["lock", "name"])
+        world, lost = World(0), []
+        client = Client(world, "client")
+        holds = client.machine.holds
+        holds.on_lost = lambda hold: lost.append(hold.key)
+        released = self.start(client, "released", 0)
+        for key, wait in (("lock", 0), ("lock", 0), ("name", None)):
+            self.start(client, key, wait)
+        world.run(1)
+        client.do(lambda: holds.end(released))
+        client.paused_until = world.now + 2 * LEASE
+        world.run(3 * LEASE)
+        self.start(client, "closed", 0)
+        world.run(1)
+        client.do(lambda: client.machine.close(1, lambda *_: None))
+        world.run(LEASE)
+        self.assertCountEqual(lost, ["lock", "name"])
 
     def test_frozen_waiter_loses_its_lock_and_its_position(self):
-        for version, leases in ((3, 2), (4, 1)):
-            world = World(0, version)
-            other, frozen = Client(world, "other"), Client(world, "frozen")
-            for client, key in ((other, "b"), (frozen, "a"), (frozen, "b")):
-                self.start(client, key, math.inf)
-                world.run(1)
-            self.assertTrue(world.cluster.queues["b"])
-            frozen.paused_until = math.inf
-            world.run(LEASE + 0.5)
-            self.assertNotIn("a", world.cluster.names)
-            world.run((leases - 1) * LEASE)
-            self.assertFalse(world.cluster.queues["b"])
+        world = World(0)
+        other, frozen = Client(world, "other"), Client(world, "frozen")
+        for client, key in ((other, "b"), (frozen, "a"), (frozen, "b")):
+            self.start(client, key, math.inf)
+            world.run(1)
+        self.assertTrue(world.cluster.queues["b"])
+        frozen.paused_until = math.inf
+        world.run(LEASE + 0.5)
+        self.assertNotIn("a", world.cluster.names)
+        self.assertFalse(world.cluster.queues["b"])
 
     def test_name_that_cannot_be_verified_is_lost(self):
-        world = World(0, 4)
+        world = World(0)
         hold = self.start(Client(world, "client"), "a")
         world.run(LEASE)
         self.assertTrue(hold.valid(world.now))
@@ -118,7 +133,7 @@ class ScheduleTest(unittest.TestCase):
 
     def test_losing_stream_attempt_stays_open(self):
         """A frozen node applies it last. A proxy would pass on a reset as a close."""
-        world = World(0, 4)
+        world = World(0)
         client = Client(world, "client")
         client.proxied = True
         hold = self.start(client, "a")
@@ -132,7 +147,7 @@ class ScheduleTest(unittest.TestCase):
 
     def test_refused_hold_is_fenced(self):
         """A proxy had sent the same PUT to another node, which applies it late."""
-        world = World(0, 4)
+        world = World(0)
         first, second = Client(world, "first"), Client(world, "second")
         for client, key in ((first, "a"), (second, "b"), (second, "a")):
             refused = self.start(client, key)
@@ -146,7 +161,7 @@ class ScheduleTest(unittest.TestCase):
 
     def test_lock_survives_ten_lost_renewals_in_a_row(self):
         """A load balancer keeps choosing a frozen node."""
-        world = World(0, 4)
+        world = World(0)
         client = Client(world, "client")
         lock = self.start(client, "a", 0)
         world.run(1)
@@ -164,8 +179,8 @@ class ScheduleTest(unittest.TestCase):
 
     def test_a_waiter_stays_with_its_cluster(self):
         for ids in (ClusterIds(2, 2), ClusterIds(1, 2)):
-            world = World(0, 4)
-            world.foreign[1] = ClusterModel(4, ids)
+            world = World(0)
+            world.foreign[1] = ClusterModel(ids)
             first, second = Client(world, "first"), Client(world, "second")
             self.start(first, "a", 0)
             world.run(1)
@@ -181,8 +196,8 @@ class ScheduleTest(unittest.TestCase):
 
     def test_a_client_uses_only_the_cluster_that_it_names(self):
         for ids in (ClusterIds(2, 2), ClusterIds()):
-            world = World(0, 4)
-            world.foreign[0] = ClusterModel(4, ids)
+            world = World(0)
+            world.foreign[0] = ClusterModel(ids)
             client = Client(world, "client", cluster_id=1)
             lock = self.start(client, "a", 0)
             world.run(1)
@@ -194,10 +209,10 @@ class ScheduleTest(unittest.TestCase):
 
     def test_a_client_warns_once_if_its_addresses_disagree(self):
         for ids, warnings in ((ClusterIds(2, 2), 1), (ClusterIds(1, 2), 1), (None, 0)):
-            world = World(0, 4)
+            world = World(0)
             world.frozen_until[1] = math.inf
             if ids:
-                world.foreign[2] = ClusterModel(4, ids)
+                world.foreign[2] = ClusterModel(ids)
             client = Client(world, "client")
             for _ in range(20):
                 errors = self.look_up(client)
@@ -207,7 +222,7 @@ class ScheduleTest(unittest.TestCase):
             self.assertEqual(world.requests, 22)
 
     def test_a_client_returns_to_a_near_node_and_stops_looking(self):
-        world = World(0, 4)
+        world = World(0)
         world.distance = [0, 0.2, 0.2]
         client = Client(world, "client")
         lock = self.start(client, "a", 0)
@@ -231,7 +246,7 @@ class ScheduleTest(unittest.TestCase):
 
     def test_a_closed_connection_hastens_the_renewal_of_a_lock(self):
         """A new cluster gives out names 1.5 s after its start by default."""
-        world = World(0, 4)
+        world = World(0)
         client = Client(world, "client")
         lock = self.start(client, "a", 0)
         world.run(0.1)
@@ -246,7 +261,7 @@ class ScheduleTest(unittest.TestCase):
     def test_connections_that_keep_closing_cause_few_renewals(self):
         counts = []
         for closing in (False, True):
-            world = World(0, 4)
+            world = World(0)
             client = Client(world, "client")
             lock = self.start(client, "a", 0)
             for _ in range(300):
@@ -259,11 +274,11 @@ class ScheduleTest(unittest.TestCase):
 
     def test_a_balancer_with_one_wrong_node_moves_nobody(self):
         for ids in (ClusterIds(2, 2), ClusterIds(1, 2)):
-            world = World(0, 4)
+            world = World(0)
             client = Client(world, "client", nodes=1)
             lock = self.start(client, "a", 0)
             world.run(1)
-            world.balanced, world.foreign[1] = True, ClusterModel(4, ids)
+            world.balanced, world.foreign[1] = True, ClusterModel(ids)
             for _ in range(64):  # Only the wrong node responds to these at once.
                 watch = _operations.Watch({"registry": "r", "prefix": "quiet"})
                 call = Call(lambda m, w=watch: w.fill(m.nodes), lambda *_: None)
@@ -277,12 +292,12 @@ class ScheduleTest(unittest.TestCase):
 
     def test_rare_refusals_during_a_long_poll_move_nobody(self):
         for seed in range(20):
-            world = World(seed, 4)
+            world = World(seed)
             client = Client(world, "client", nodes=1)
             self.look_up(client)
             world.run(1)
             own = client.machine.nodes.cluster.ids
-            world.balanced, world.foreign[1] = True, ClusterModel(4, ClusterIds(1, 2))
+            world.balanced, world.foreign[1] = True, ClusterModel(ClusterIds(1, 2))
             watch = _operations.Watch({"registry": "r", "prefix": "quiet"})
             call = Call(lambda m, w=watch: w.fill(m.nodes), lambda *_: None)
             client.do(lambda: client.machine.start(call))
@@ -292,7 +307,7 @@ class ScheduleTest(unittest.TestCase):
             self.assertEqual(client.machine.nodes.cluster.ids, own, seed)
 
     def test_a_distant_client_counts_refusals_across_its_requests(self):
-        world = World(0, 4)
+        world = World(0)
         world._latency = lambda: 0.15
         client = Client(world, "client", nodes=1)
         self.look_up(client)
@@ -318,7 +333,7 @@ class ScheduleTest(unittest.TestCase):
         return read_for
 
     def test_canceled_reads_of_a_watch_move_it_to_a_recreated_cluster(self):
-        world = World(0, 4)
+        world = World(0)
         world._latency = lambda: 0.15
         client = Client(world, "client", nodes=1)
         read_for = self.read_watch(world, client, timeout=1)
@@ -327,15 +342,15 @@ class ScheduleTest(unittest.TestCase):
         self.assertEqual(client.machine.nodes.cluster.generation, 1)
 
     def test_canceled_reads_of_a_watch_keep_it_with_its_living_cluster(self):
-        world = World(0, 4)
+        world = World(0)
         client = Client(world, "client", nodes=1)
         read_for = self.read_watch(world, client, timeout=0.1)
-        world.balanced, world.foreign[1] = True, ClusterModel(4, ClusterIds(1, 2))
+        world.balanced, world.foreign[1] = True, ClusterModel(ClusterIds(1, 2))
         read_for(10 * LEASE)
         self.assertEqual(client.machine.nodes.cluster.generation, 0)
 
     def test_canceled_reads_of_a_watch_leave_a_frozen_node_and_then_end(self):
-        world = World(0, 4)
+        world = World(0)
         client = Client(world, "client")
         read_for = self.read_watch(world, client, timeout=0.5)
         frozen = client.machine.nodes.current
@@ -345,13 +360,29 @@ class ScheduleTest(unittest.TestCase):
         world.run(2 * LEASE)
         self.assertTrue(client.machine.idle)
 
+    def test_a_refusal_for_the_cluster_version_is_no_unknown_outcome(self):
+        world, errors = HeldBack(0.4 * TIMEOUT), []
+        client = Client(world, "client")
+        request = value_request("PUT", {"registry": "r", "key": "a"}, "")
+        call = Call(lambda m: m.nodes.send(request), lambda _, e: errors.append(e))
+        client.do(lambda: client.machine.start(call))
+        world.run(TIMEOUT + 1)
+        self.assertEqual([error.name for error in errors], ["unavailable"])
+        self.assertIs(type(errors[0]), _nodes.Unavailable)
+
+    def test_a_session_that_does_not_open_names_the_cluster_version(self):
+        world = HeldBack(0.9 * TIMEOUT)
+        hold = self.start(Client(world, "client"), "a")
+        world.run(TIMEOUT + 1)
+        self.assertIn("needs cluster version 5", str(hold.error))
+
     def test_an_error_between_two_reads_of_a_watch_reaches_the_second(self):
         class Forbidden(World):
             def _arrive(self, link):
                 link.cluster = self.cluster
                 self._respond(link, problem(403, "permission_denied"))
 
-        world = Forbidden(0, 4)
+        world = Forbidden(0)
         world._latency = lambda: 0.15
         client = Client(world, "client")
         reader = WatchReader(_operations.Watch({"registry": "r", "prefix": ""}))
@@ -365,7 +396,7 @@ class ScheduleTest(unittest.TestCase):
         self.assertEqual(errors, ["permission_denied"])
 
     def test_closing_a_watch_ends_its_request_and_its_read(self):
-        world = World(0, 4)
+        world = World(0)
         client = Client(world, "client")
         reader = WatchReader(_operations.Watch({"registry": "r", "prefix": "quiet"}))
         errors = []
@@ -383,11 +414,11 @@ class ScheduleTest(unittest.TestCase):
                     return self._respond(link, problem(503, "unavailable"))
                 return super()._arrive(link)
 
-        world = NoHosts(0, 4)
+        world = NoHosts(0)
         client = Client(world, "client", nodes=1)
         hold = self.start(client, "a")
         world.run(1)
-        world.balanced, world.foreign[1] = True, ClusterModel(4, ClusterIds(1, 2))
+        world.balanced, world.foreign[1] = True, ClusterModel(ClusterIds(1, 2))
 
         def request(*_):
             return Request("POST", "/v1/call", {"registry": "t", "key": "k"})
@@ -406,11 +437,11 @@ class ScheduleTest(unittest.TestCase):
     def test_one_address_moves_a_client_only_after_a_lease(self):
         """A balancer may choose its wrong node for a while."""
         for seconds, moves in ((LEASE - 1, False), (2 * LEASE, True)):
-            world = World(0, 4)
+            world = World(0)
             client = Client(world, "client", nodes=1)
             lock = self.start(client, "a", 0)
             world.run(1)
-            world.foreign[0] = other = ClusterModel(4, ClusterIds(1, 2))
+            world.foreign[0] = other = ClusterModel(ClusterIds(1, 2))
             for _ in range(int(seconds)):
                 self.look_up(client)
                 world.run(1)
@@ -419,8 +450,8 @@ class ScheduleTest(unittest.TestCase):
             self.assertEqual(client.machine.nodes.cluster.ids == other.ids, moves)
 
     def test_a_short_silence_does_not_move_an_idle_client(self):
-        world = World(0, 4)
-        world.foreign[1] = ClusterModel(4, ClusterIds(1, 2))
+        world = World(0)
+        world.foreign[1] = ClusterModel(ClusterIds(1, 2))
         client = Client(world, "client")
         self.look_up(client)
         world.run(1)
@@ -435,7 +466,7 @@ class ScheduleTest(unittest.TestCase):
         self.assertEqual(client.machine.nodes.cluster.ids, world.cluster.ids)
 
     def test_a_rare_caller_moves_although_an_address_stays_dead(self):
-        world = World(0, 4)
+        world = World(0)
         client = Client(world, "client")
         self.look_up(client)
         world.run(1)
@@ -450,7 +481,7 @@ class ScheduleTest(unittest.TestCase):
     def test_a_client_moves_to_a_recreated_cluster(self):
         """It moves at once only if the new cluster responds at every address."""
         for frozen in (False, True):
-            world = World(0, 4)
+            world = World(0)
             client = Client(world, "client")
             lock, name = self.start(client, "a", 0), self.start(client, "b")
             world.run(1)
@@ -473,7 +504,7 @@ class SimulationTest(unittest.TestCase):
         self.assertTrue(seen["foreign"] + seen["same token"] and seen["recreated"])
 
     def test_a_seed_determines_the_run(self):
-        first, second = (Simulation(7, 4, PROFILES["hostile"]) for _ in range(2))
+        first, second = (Simulation(7, PROFILES["hostile"]) for _ in range(2))
         first.run()
         second.run()
         self.assertEqual(first.seen, second.seen)
@@ -481,11 +512,11 @@ class SimulationTest(unittest.TestCase):
 
 
 class PlantedBugTest(unittest.TestCase):
-    def assert_found(self, rule, profile, version):
+    def assert_found(self, rule, profile):
         profile = PROFILES.get(profile, profile)
         for seed in range(100):
             try:
-                Simulation(seed, version, profile, rule).run()
+                Simulation(seed, profile, rule).run()
             except Violation:
                 return
         self.fail(f"no seed violates the rule: {rule}")
@@ -494,16 +525,15 @@ class PlantedBugTest(unittest.TestCase):
         """The next thread takes over the old registration, without any fault."""
         with one_identity():
             for seed in range(3):
-                Simulation(seed, 3, PLAIN_LOCKS).run()
+                Simulation(seed, PLAIN_LOCKS).run()
             with early_wake_up():
-                self.assert_found("true without the name", PLAIN_LOCKS, 3)
-                self.assert_found("repeated token", PLAIN_LOCKS, 3)
+                self.assert_found("true without the name", PLAIN_LOCKS)
+                self.assert_found("repeated token", PLAIN_LOCKS)
 
     def test_early_wake_up_alone(self):
         """With separate identities it cannot produce two holders, but it is noticed."""
         with early_wake_up():
-            for version in (3, 4):
-                self.assert_found("refused by a released name", "healthy", version)
+            self.assert_found("refused by a released name", "healthy")
 
     def test_late_delete(self):
         """A DELETE is repeated, and its first copy frees a later registration."""
@@ -517,7 +547,7 @@ class PlantedBugTest(unittest.TestCase):
 
         lossy = Profile(fault_rate=0.03, plain_locks=True)
         with one_identity(), mock.patch.object(Simulation, "_require", require):
-            self.assert_found("true without the name", lossy, 3)
+            self.assert_found("true without the name", lossy)
         self.assertEqual(late, ["DELETE"])
 
     def test_session_number_is_ignored(self):
@@ -527,31 +557,31 @@ class PlantedBugTest(unittest.TestCase):
             return confirm(self, session, reply, None)
 
         with mock.patch.object(Sessions, "confirm", without_number):
-            self.assert_found("true without the name", "disasters", 4)
+            self.assert_found("true without the name", "disasters")
 
     def test_broken_stream_is_ignored(self):
         with mock.patch.object(Session, "valid", lambda one, now: now < one.lease_end):
-            self.assert_found("true without the name", "disasters", 4)
+            self.assert_found("true without the name", "disasters")
 
     def test_cluster_ids_are_not_sent(self):
         with mock.patch.object(OwnCluster, "former_ids", lambda *_: ClusterIds()):
-            self.assert_found("foreign write", "other clusters", 4)
+            self.assert_found("foreign write", "other clusters")
 
     def test_watch_continues_in_a_recreated_cluster(self):
         with mock.patch.object(OwnCluster, "generation", 0):
             with mock.patch.object(OwnCluster, "lose_session", lambda *_: None):
-                self.assert_found("watch", "other clusters", 4)
+                self.assert_found("watch", "other clusters")
 
     def test_whole_lease_is_trusted(self):
         with mock.patch.object(_sessions, "_LEASE_TRUSTED", 1.1):
-            self.assert_found("true without the name", "disasters", 3)
+            self.assert_found("true without the name", "disasters")
 
     def test_lost_lock_revives(self):
         def valid(hold, now):
             return hold.granted is not None and hold.granted.session.valid(now)
 
         with mock.patch.object(Hold, "valid", valid):
-            self.assert_found("revived", "disasters", 4)
+            self.assert_found("revived", "disasters")
 
     def test_unanswered_claim_is_kept(self):
         withdraw = Holds._withdraw
@@ -564,11 +594,11 @@ class PlantedBugTest(unittest.TestCase):
             hold.changed.notify()
 
         with mock.patch.object(Holds, "_withdraw", only_if_granted):
-            self.assert_found("orphaned", "lossy", 4)
+            self.assert_found("orphaned", "lossy")
 
     def test_frozen_node_takes_the_whole_timeout(self):
         with mock.patch.object(_nodes._Retries, "_due", lambda *_: _holds.NEVER):
-            self.assert_found("needless", "frozen node", 4)
+            self.assert_found("needless", "frozen node")
 
     def test_unknown_addition_is_reported_as_not_done(self):
         def not_done(cause):
@@ -576,7 +606,7 @@ class PlantedBugTest(unittest.TestCase):
 
         with mock.patch.object(_nodes, "unknown_outcome", not_done):
             with mock.patch.object(_operations, "unknown_outcome", not_done):
-                self.assert_found("addition", "hostile", 4)
+                self.assert_found("addition", "hostile")
 
 
 if __name__ == "__main__":

@@ -41,8 +41,8 @@ class Direction:
 class SlowWorld(World):
     """`rate` is in bytes per second, for each direction."""
 
-    def __init__(self, seed: int, version: int, rate: float) -> None:
-        super().__init__(seed, version)
+    def __init__(self, seed: int, rate: float) -> None:
+        super().__init__(seed)
         self.up, self.down = Direction(self, rate), Direction(self, rate)
 
     def _upload(self, link: Link) -> None:

@@ -43,7 +43,7 @@ def poll(machine: Machine) -> Steps[Any]:
 class Site:
     def __init__(self, rate: float = MBIT, seed: int = 0) -> None:
         self.rate = rate
-        self.world = SlowWorld(seed, 6, rate)
+        self.world = SlowWorld(seed, rate)
         self.client = Client(self.world, "client")
         self.errors: list[Optional[Exception]] = []
         handle = self.world.cluster._handle

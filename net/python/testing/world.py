@@ -70,12 +70,11 @@ class Client:
 class World:
     """`fault_rate` is the probability of each kind of fault for each message."""
 
-    def __init__(self, seed: int, version: int) -> None:
+    def __init__(self, seed: int) -> None:
         self.random = random.Random(seed)
-        self.cluster = ClusterModel(version, ClusterIds(1, 1))
+        self.cluster = ClusterModel(ClusterIds(1, 1))
         self.foreign: dict[int, ClusterModel] = {}  # by the address that leads there
         self.balanced = False  # each connection reaches a random node
-        self.states_ids = version >= 4  # otherwise the nodes ignore the headers too
         self.now = 0.0
         self.fault_rate = 0.0
         self.frozen_until = [0.0] * NODES
@@ -137,7 +136,7 @@ class World:
         """Revisions start again. The new cluster waits a lease before it serves."""
         old = self.cluster
         ids = ClusterIds(old.ids.cluster, old.ids.founding + 1)
-        self.cluster = ClusterModel(old.version, ids)
+        self.cluster = ClusterModel(ids)
         self.cluster.now, self.cluster.counter = self.now, old.counter
         self.outage_until = self.now + LEASE
         for client in clients:
@@ -185,7 +184,7 @@ class World:
         return not link.exchange.expected.matches(self._stated_ids(link))
 
     def _stated_ids(self, link: Link) -> ClusterIds:
-        return link.cluster.ids if link.cluster and self.states_ids else ClusterIds()
+        return link.cluster.ids if link.cluster else ClusterIds()
 
     def _respond(self, link: Link, response: Response) -> None:
         if self._postponed(link, lambda: self._respond(link, response)):
