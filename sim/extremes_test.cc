@@ -32,8 +32,6 @@ NameSet OptionsThatNoSeedSets() {
       "listed",
       // Only refuses a start, which Cluster::TryWrongDirectory checks.
       "self",
-      // Only labels a recording.
-      "release",
       // Only the world `proxies` sets it.
       "lease_only",
       // Only replays of releases before 1.5 read it.

@@ -48,10 +48,6 @@ ClusterOptions ClusterOptionsOf(const Scenario& scenario,
   if (actors != nullptr && actors->Has("messages")) {
     Draws draws(scenario.seed, ShapeKey::kWallClockSpeed);
     if (draws.Chance(250'000)) options.wall_clock_speed = 30;
-    // Durable actors then run before messages are possible.
-    if (draws.Chance(600'000)) {
-      options.old_versions = {raft::Version(4), raft::Version(4)};
-    }
   }
   if (const raft::Version old(config.old_version); old != raft::Version()) {
     options.old_versions = {old, old};

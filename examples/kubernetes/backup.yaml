@@ -37,7 +37,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: registry.example.org/raregistry:1.8.0
+              image: registry.example.org/raregistry:2.0.0
               command:
                 - sh
                 - -ec

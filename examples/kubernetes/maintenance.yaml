@@ -20,7 +20,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: maintenance
-      image: registry.example.org/raregistry:1.8.0
+      image: registry.example.org/raregistry:2.0.0
       command: [sleep, infinity]
       env:
         - {name: RAREGISTRY_CONFIG, value: /etc/raregistry/registryd.conf}

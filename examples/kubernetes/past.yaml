@@ -25,7 +25,7 @@ spec:
             matchLabels: {statefulset.kubernetes.io/pod-name: raregistry-0}
   containers:
     - name: past
-      image: registry.example.org/raregistry:1.8.0
+      image: registry.example.org/raregistry:2.0.0
       command: [sleep, infinity]
       env:
         - {name: RAREGISTRY_ENDPOINTS, value: "raregistry.raregistry.svc.cluster.local:7200"}

@@ -151,7 +151,7 @@ spec:
             matchLabels: {app.kubernetes.io/name: raregistry}
       containers:
         - name: registryd
-          image: registry.example.org/raregistry:1.8.0
+          image: registry.example.org/raregistry:2.0.0
           # Unlike `args`, a variable also reaches commands under `kubectl exec`.
           env:
             - {name: RAREGISTRY_CONFIG, value: /etc/raregistry/registryd.conf}

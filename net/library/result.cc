@@ -468,9 +468,8 @@ Answer OfCall(const NameText& name, const registry::MessageDone& done) {
   if (done.error == Error::kNotFound && done.text == registry::kNoServer) {
     return Problem(Code::kNotFound,
                    what +
-                       ": its holder is not a server, or this account lacks "
-                       "the `call` permission. Only names registered with "
-                       "Start() or Standby() accept calls.");
+                       ": its holder is not a server. Only names registered "
+                       "with Start() or Standby() accept calls.");
   }
   if (done.error == Error::kNotFound) return NobodyHolds(name, done.text);
   if (done.error == Error::kInvalid && done.text == "itself") {

@@ -26,10 +26,11 @@ enum class Release : uint16_t {
   k1_6 = 106,
   k1_7 = 107,
   k1_8 = 108,
+  k2_0 = 200,
 };
 inline constexpr std::array kReleases = {
     Release::k1_0, Release::k1_1, Release::k1_2, Release::k1_3, Release::k1_4,
-    Release::k1_5, Release::k1_6, Release::k1_7, Release::k1_8};
+    Release::k1_5, Release::k1_6, Release::k1_7, Release::k1_8, Release::k2_0};
 inline constexpr Release kCurrentRelease = kReleases.back();
 
 // For example, "1.5".
@@ -153,6 +154,11 @@ class Behavior {
   // A node does not dial an absent incarnation at the address of a peer that
   // has connected to this node, even if its own dial to that peer is not ready.
   bool trusts_accepted_peers() const { return release_ >= Release::k1_8; }
+
+  // ---- Release 2.0
+
+  // A node's hello to a peer names its release.
+  bool states_release() const { return release_ >= Release::k2_0; }
 
  private:
   Release release_ = kCurrentRelease;

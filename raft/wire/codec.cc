@@ -424,6 +424,7 @@ void EncodeHello(const Hello& hello, std::string* out) {
   w.set_role(static_cast<uint32_t>(hello.role));
   w.set_full(hello.full);
   if (!hello.client_name.empty()) w.set_client_name(hello.client_name);
+  if (!hello.release.empty()) w.set_release(hello.release);
   w.set_secret(hello.secret);
   w.set_secret_sha256(hello.secret_sha256);
   for (const std::string& name : hello.certificates) w.add_certificates(name);
@@ -460,6 +461,7 @@ FrameError DecodeHello(std::string_view payload, Hello* hello) {
                     : static_cast<ClientRole>(w.role());
   hello->full = std::move(*w.mutable_full());
   hello->client_name = w.client_name();
+  hello->release = w.release();
   hello->secret = std::move(*w.mutable_secret());
   hello->secret_sha256 = std::move(*w.mutable_secret_sha256());
   hello->certificates = {

@@ -59,6 +59,7 @@ struct Hello {
   ClientRole role = ClientRole::kUnstated;
   std::string full;  // to a refused client: the limit that the node has reached
   std::string client_name = {};  // such as "program@machine"; unverified
+  std::string release = {};      // such as "2.0.0"; only to peers
   bool operator==(const Hello&) const = default;
   RAREGISTRY_FIELDS(version_min, version_max, cluster, node, boot, address,
                     versions, introduction, for_members, memory, secret,

@@ -320,6 +320,7 @@ TEST(CodecTest, HelloComesBackAsItWas) {
                              .cluster = FoundingId(8),
                              .refusal = Refusal::kOtherDisk};
   Hello limited = member;
+  limited.release = "2.0.0";
   limited.memory = UINT64_MAX;
   Hello to_client = member;
   to_client.for_members = true;

@@ -312,14 +312,11 @@ void ActorCalls::OnOutcome(Attempt attempt, CallOutcome outcome,
   Pump(attempt.route, env);
 }
 
-// A host with library 1.4 answers kFailed instead of committing a write.
 void ActorCalls::OnPollOutcome(Attempt attempt, CallOutcome outcome,
                                std::string text, Env* env) {
-  const bool had_digest = calls_.at(attempt.call).digest != 0;
   if (calls_.at(attempt.call).renews) calls_.at(attempt.call).crashes = {};
   EndAttempt(attempt.call, /*in_doubt=*/false, *env);
   NoteResponse(attempt, outcome);
-  if (outcome == CallOutcome::kFailed) text = kNotWatchable;
   const bool threw = outcome == CallOutcome::kRejected &&
                      text != kNotWatchable && IsHandlersOwnFailure(text);
   Error error =
@@ -329,7 +326,6 @@ void ActorCalls::OnPollOutcome(Attempt attempt, CallOutcome outcome,
   }
   Finish(attempt.call, error, std::move(text), env, threw);
   poll_results_.back().unchanged = outcome == CallOutcome::kUnchanged;
-  poll_results_.back().had_digest = had_digest;
   Pump(attempt.route, env);
 }
 

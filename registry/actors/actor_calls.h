@@ -66,7 +66,6 @@ class ActorCalls {
   struct PollResult {
     MessageDone done;
     bool unchanged = false;
-    bool had_digest = false;  // in the attempt that got the response
     Crashes crashes;
     std::optional<ProcessAt> handed_back;  // the actor that needs an approval
   };

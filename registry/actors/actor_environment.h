@@ -49,8 +49,7 @@ struct ActorEnvironment {
   raft::Time now;
   ActorSessions sessions;
   OwnAddress own;
-  raft::Version cluster_version;  // at least; 0 until a durable host has asked
-  raft::Duration clock_offset;    // as in ActorRequest
+  raft::Duration clock_offset;  // as in ActorRequest
   uint64_t last_process = kFirstActorProcess;
   ActorEffects effects;                    // empty between steps
   std::vector<AnswerMessage> own_answers;  // to kOwnConnection

@@ -71,8 +71,7 @@ void ActorHosting::Activate(ActorHostId host, const ActorHeader& header,
   const bool has_method =
       load.FindMethod(header.method) != HostLoad::kUnknownMethod;
   std::string why = condition.WhyRefused(header, has_method, env->now);
-  const bool watches =
-      header.poll.has_value() && env->options.library >= kSchedulingSince;
+  const bool watches = header.poll.has_value();
   if (why.empty() && keys.size() >= settings.max_active &&
       !((header.retry || watches) && EvictIdleActor(host, env, watches))) {
     why = absl::StrCat(std::string(kNoRoom), " (max_active is ",
@@ -108,7 +107,6 @@ void ActorHosting::OnRequest(const CallTicket& ticket, const Pid& process,
     if (actor) HurryStop(actor, env);
     return;
   }
-  if (env->options.library < kSchedulingSince) header.poll.reset();
   if (header.poll.has_value()) {
     return polls_.Add(actor, ticket, std::move(header), std::move(text), env);
   }
@@ -207,17 +205,6 @@ void ActorHosting::Save(HostedActor actor, Env* env) {
   SaveRecord save = batches_.BeginSave(actor, *env);
   deliveries_.AddToSave(*actor.activation, &save);
   calls_.AddToSave(actor->id, &save);
-  // The client would hold the command, and so the actor, until its deadline.
-  if (!save.messages.outgoing.empty() &&
-      env->cluster_version < save.messages.since()) {
-    deliveries_.AskForVersion(env);
-    const char* why =
-        save.messages.since() == kMessagesSince
-            ? "messages and timers need cluster version 5; upgrade all nodes"
-            : "SetTimerAt and CancelTimers need cluster version 6; upgrade all "
-              "nodes";
-    return OnSaveRefused(actor, Failure{Error::kUnavailable, why}, env);
-  }
   batches_.SendSave(actor->id, std::move(save), env);
 }
 
@@ -331,7 +318,6 @@ void ActorHosting::OnDeliveryResponse(ClusterResponse* response, Env* env) {
   using enum RequestTag::Purpose;
   const auto [purpose, id] = response->tag;
   CallResult& result = response->result;
-  if (purpose == kVersion) return deliveries_.OnVersion(result, env);
   if (purpose == kReadDelivery || purpose == kEndDelivery) {
     const HostedActor actor = Find(ActivationId(id));
     return Follow(actor,

@@ -396,8 +396,7 @@ void ActorCalls::ChooseHost(RouteId id, Route* route, Env* env) {
   route->error = hosts.empty() ? Error::kNotFound : Error::kUnavailable;
   if (host == nullptr || !route->tried.empty()) {
     type.list_expires = type.listed + kDoubtedListLifetime;
-    // Changes come from any member, which may lag. They also omit the new
-    // address of a host with library 1.4.
+    // Changes come from any member, which may lag.
     if (host == nullptr || type.reread_at <= env->now) {
       type.reread_at = env->now + kRereadInterval;
       type.list.StartOver();

@@ -92,8 +92,8 @@ void ActorRuntime::Parts::On(const ActorSessions& sessions) {
   if (Differ(before.founding, sessions.founding)) {
     calls.ForgetLocations(&env);
     subscriptions.polls().ForgetLocations(&env);
-    env.cluster_version = raft::Version();
     env.clock_offset = raft::Duration(0);
+    for (auto& [id, host] : hosts) host.entry.OnClusterReplaced();
   }
   hosting.OnTick(&env);
   AdvanceHosts();
@@ -125,7 +125,6 @@ void ActorRuntime::Parts::On(ClusterResponse&& response) {
     case kConfirm:
     case kConfirmGroup:
     case kVerify:
-    case kVersion:
     case kDue:
     case kTake:
     case kReadDelivery:

@@ -53,7 +53,6 @@ struct RequestTag {
     kConfirmGroup,
     kVerify,
     kRelease,  // ActorHosting
-    kVersion,
     kDue,
     kTake,
     kReadDelivery,

@@ -70,11 +70,6 @@ struct ActorsOptions {
   // Subscribers are told of an outage that has lasted this long.
   raft::Duration poll_timeout = raft::Millis(5'000);
   raft::Duration hung_after = raft::Millis(5'000);  // of a running handler
-  // For simulations: the library of this cluster version is emulated.
-  raft::Version library = raft::kNewestVersion;
-  // For simulations: as in release 1.6, false keeps HostActors::without_node
-  // out of the host's entry.
-  bool lists_without_node = true;
   size_t patch_from_bytes = 256;  // smaller states are always logged whole
   // Reads that finish within this time are confirmed together. The default
   // joins those of one turn of the event loop.

@@ -149,7 +149,6 @@ TEST_F(ActorsTest, AReadRunsAgainAfterARefusedSave) {
 class ConfirmationTest : public ActorsTest {
  protected:
   ConfirmationTest() {
-    env_.cluster_version = CountHeld::kSince;
     hosting_.AddHost({ActorHostId(1), "rooms", /*durable=*/true, {"get"}});
   }
 
@@ -230,12 +229,6 @@ TEST_F(ConfirmationTest, AGroupHasFewLongKeys) {
   EXPECT_EQ(Joint(joint.at(1)), nullptr);
 }
 
-TEST_F(ConfirmationTest, AnOlderClusterGetsLookupsAtOnce) {
-  env_.cluster_version = raft::Version(4);
-  Start(3);
-  EXPECT_EQ(Read(1, 3).size(), 3U);
-}
-
 TEST_F(ActorsTest, ARevokedCallIsRefusedWithTheRestOfItsRound) {
   Activate();
   Receive(1, 1);
@@ -244,6 +237,30 @@ TEST_F(ActorsTest, ARevokedCallIsRefusedWithTheRestOfItsRound) {
                           .conflicts = {{.kind = CallConflict::Kind::kNoSession,
                                          .response = "no"}}});
   EXPECT_EQ(Answers(), (Outcomes{{1, kFull}, {2, kNoProcess}}));
+}
+
+TEST_F(ActorsTest, ADurableHostWaitsForClusterVersion6) {
+  HostEntry entry({.type = "rooms", .durable = true});
+  const auto report = [&](uint32_t version) {
+    entry.Advance(&env_);
+    entry.OnResponse(StatusReply{.version = raft::Version(version)}, &env_);
+    return Take<ClusterRequest>();
+  };
+  for (int i = 0; i < 10; ++i) {
+    EXPECT_FALSE(std::holds_alternative<Operation>(report(5).at(0).body));
+    env_.now = entry.NextDeadline();
+  }
+  EXPECT_EQ(entry.trouble().detail,
+            "durable actors need cluster version 6, and the cluster has "
+            "version 5; `registryctl status` names the members to start or "
+            "upgrade");
+  report(6);
+  entry.Advance(&env_);
+  EXPECT_TRUE(
+      std::holds_alternative<Operation>(Take<ClusterRequest>().at(0).body));
+  entry.OnResponse(CommandReply{}, &env_);
+  entry.OnClusterReplaced();
+  EXPECT_TRUE(std::holds_alternative<StatusRequest>(report(5).at(0).body));
 }
 
 TEST_F(ActorsTest, FailedConnectionsDoNotMakeANewClusterLookOld) {

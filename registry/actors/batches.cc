@@ -333,7 +333,7 @@ SaveRecord Batches::BeginSave(HostedActor actor, const Env& env) {
   object.status.stage = BatchStatus::Stage::kSaving;
   SaveRecord save{actor.type->settings.type, actor->key, actor->token};
   if (object.next_state == nullptr) return save;
-  if (object.state != nullptr && env.cluster_version >= kMessagesSince &&
+  if (object.state != nullptr &&
       object.next_state->size() >= env.options.patch_from_bytes) {
     save.value = MakePatch(*object.state, *object.next_state);
   }

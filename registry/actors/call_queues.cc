@@ -518,7 +518,6 @@ void CallQueues::Shed(HostedActor actor, const BatchStatus& status, Env* env) {
     const auto request = next++;
     const raft::Time latest = request->LatestStart(load, calls.times, env->now);
     const raft::Time deadline = request->call.deadline;
-    // A caller with library 1.3 sheds nothing itself.
     const auto earlier = shedding.find(request->ticket.connection);
     if (latest <= env->now ||
         (earlier != shedding.end() && !request->retry &&

@@ -10,8 +10,7 @@ namespace raregistry::registry {
 // would add a round trip.
 void Confirmations::Send(ActorHostId id, const FindWaiting& find, Env* env) {
   Host& host = hosts_.at(id);
-  const bool joins = env->cluster_version >= CountHeld::kSince;
-  if (host.waiting.empty() || (joins && env->now < host.send_at)) return;
+  if (host.waiting.empty() || env->now < host.send_at) return;
   host.send_at = env->now + env->options.confirm_interval;
   std::vector<ActivationId> group;
   CountHeld read;
@@ -31,7 +30,7 @@ void Confirmations::Send(ActorHostId id, const FindWaiting& find, Env* env) {
   for (const ActivationId waiting : std::exchange(host.waiting, {})) {
     const Activation* actor = find(waiting);
     if (actor == nullptr) continue;
-    if (!joins || group.size() == CountHeld::kNamesMax ||
+    if (group.size() == CountHeld::kNamesMax ||
         bytes + actor->key.size() > CountHeld::kAllKeysBytesMax) {
       send();
     }

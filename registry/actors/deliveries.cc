@@ -10,7 +10,6 @@
 namespace raregistry::registry {
 namespace {
 
-constexpr raft::Duration kVersionCheckInterval = raft::Millis(2'000);
 // A message that has waited so long for a host with its method fails instead.
 // It would otherwise stay at the front of the line, and hold up other actors.
 constexpr raft::Duration kMethodWaitMax = raft::Millis(5'000);
@@ -94,25 +93,6 @@ bool LeaveToPeers(const HostedType& type, MessagePage* page) {
 
 // -------------------------------------------------------------------- taking
 
-void Deliveries::AskForVersion(Env* env) {
-  if (version_check_at_ > env->now) return;
-  version_check_at_ = raft::Time::Never();
-  // As in HostEntry, a linearizable read precedes the request for the status.
-  env->Read({Env::Purpose::kVersion}, ListRegistries{});
-}
-
-void Deliveries::OnVersion(const CallResult& result, Env* env) {
-  if (std::holds_alternative<ReadReply>(result)) {
-    return env->Emit(ClusterRequest{{Env::Purpose::kVersion},
-                                    StatusRequest{},
-                                    env->now + Env::kRequestTimeout});
-  }
-  version_check_at_ = env->now + kVersionCheckInterval;
-  if (const auto* status = std::get_if<StatusReply>(&result)) {
-    env->cluster_version = std::max(env->cluster_version, status->version);
-  }
-}
-
 // A delivery behind a running call uses no room, so that slow calls delay no
 // other actor. Nor does one that has run, unless saves are piling up.
 size_t Deliveries::RoomOf(const Intake& intake, raft::Time now) {
@@ -133,10 +113,6 @@ void Deliveries::Settle(HostedType* type, const Context& context) {
   }
   Env& env = context.env;
   if (!intake.requests.MayAsk(*type, env)) return;
-  if (env.cluster_version < kMessagesSince) {
-    intake.requests.PauseForVersion(env.now);
-    return AskForVersion(&env);
-  }
   intake.asked_ahead = intake.threads.quick();
   intake.requests.Ask(*type, RoomOf(intake, env.now), &env);
 }
@@ -162,7 +138,6 @@ std::vector<ActivationId> Deliveries::OnDue(
     if (due.interrupted) {
       // The Take only closes the delivery.
     } else if (!ShouldTake(*type, due, intake.requests.polled(), context)) {
-      // A leader of release 1.4 also makes offers to a host without room.
       if ((advised || !intake.requests.polled()) &&
           HandOverOffered(type, due, context)) {
         leaving.emplace_back(due.holder.local);

@@ -52,8 +52,6 @@ class Deliveries {
   }
 
   // Taking messages.
-  void AskForVersion(Env* env);
-  void OnVersion(const CallResult& result, Env* env);
   // Hands out free threads, and asks for more work if the host has room.
   void Settle(HostedType* type, const Context& context);
   // `make_room` stops an idle actor, and returns whether it found one. Returns
@@ -153,8 +151,7 @@ class Deliveries {
   std::map<ActorHostId, Intake> intakes_;
   absl::node_hash_map<uint64_t, Delivery> deliveries_;  // never iterated
   absl::btree_set<ActivationId>
-      delivered_last_;           // their last batch was of messages
-  raft::Time version_check_at_;  // Never while one is outstanding
+      delivered_last_;  // their last batch was of messages
 };
 
 }  // namespace raregistry::registry

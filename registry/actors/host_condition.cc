@@ -82,7 +82,7 @@ bool HostCondition::HandsOver(const std::string& key) const {
          found->second.cause != Declined::Cause::kBroken;
 }
 
-// The host remembers the key, so that callers with library 1.3 move on too.
+// The host remembers the key, so that other callers move on too.
 void HostCondition::Decline(const std::string& key, Declined declined) {
   prune_at_ = std::min(prune_at_, declined.until);
   declined_[key] = std::move(declined);

@@ -72,7 +72,7 @@ void HostEntry::Advance(ActorEnvironment* env) {
   listed_health_ = health_;
   const Lookup list = LookupOfHosts(type_);
   std::string value = env->identity + marks_;
-  if (without_node_ && env->options.lists_without_node) value += kNodelessMark;
+  if (without_node_) value += kNodelessMark;
   value += HealthMark(health_);
   Send(Step::kRegister, kHostSession,
        Register{list.registry, list.key, std::move(value), last_registered_},
@@ -96,9 +96,6 @@ void HostEntry::OnResponse(const CallResult& result, ActorEnvironment* env) {
   if (pending_ == Step::kVersion && std::holds_alternative<ReadReply>(result)) {
     return Send(Step::kVersion, 0, StatusRequest{}, env);
   }
-  if (const auto* status = std::get_if<StatusReply>(&result)) {
-    env->cluster_version = std::max(env->cluster_version, status->version);
-  }
   Failure why = Apply(
       std::exchange(pending_, std::nullopt).value_or(Step::kRemove), result);
   if (why.error == Error::kOk) return;
@@ -120,14 +117,14 @@ Failure HostEntry::Apply(Step step, const CallResult& result) {
   }
   if (error != Error::kOk && !tolerated) return CauseOf(result);
   if (const auto* status = std::get_if<StatusReply>(&result)) {
-    checks_version_ = status->version < SaveRecord::kSince;
+    checks_version_ = status->version < kSchedulingSince;
     if (checks_version_) {
       // A new cluster also starts at version 1, and only its leader knows which
       // members hold the version back. After about three seconds, the
       // application is told that someone must act.
       const bool lasts = ++old_versions_ > 6;
       return {lasts ? Error::kInvalid : Error::kUnavailable,
-              absl::StrCat("durable actors need cluster version 4, and the "
+              absl::StrCat("durable actors need cluster version 6, and the "
                            "cluster has version ",
                            status->version.value(),
                            lasts ? "; `registryctl status` names the members "

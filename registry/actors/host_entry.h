@@ -34,6 +34,11 @@ class HostEntry {
   void OnRegistryMissing() {
     if (registries_ == 2) registries_ = 0;
   }
+  // The cluster may have been restored from a backup of an older version.
+  void OnClusterReplaced() {
+    checks_version_ = durable_;
+    old_versions_ = 0;
+  }
   void SetHealth(HostHealth health) { health_ = health; }
   HostHealth health() const { return health_; }
   // Removes the entry for good.

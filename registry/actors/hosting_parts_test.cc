@@ -21,7 +21,6 @@ class HostingPartTest : public testing::Test {
   HostingPartTest() {
     env_.sessions.ids = {SessionId(1), SessionId(2), SessionId(3)};
     env_.sessions.valid_until.fill(raft::Time::Never());
-    env_.cluster_version = kMessagesSince;
   }
 
   // Returns the effects of this type, and discards all effects.

@@ -11,9 +11,7 @@
 namespace raregistry::registry {
 namespace {
 
-// Hosts with library 1.4 hold no polls. A response that always differs must not
-// make their subscribers spin either.
-constexpr raft::Duration kOldHostPollInterval = raft::Millis(1'000);
+// A response that always differs must not make its subscribers spin.
 constexpr raft::Duration kPollIntervalMin = raft::Millis(10);
 // Many subscribers of a busy actor skip more values, or their callbacks would
 // take the whole processor.
@@ -281,14 +279,13 @@ void Subscriptions::OnResponse(uint64_t id, ActorCalls::PollResult result,
   }
   topic.waiting = 0;
   const auto audience = static_cast<int64_t>(topic.subscribers.size());
-  raft::Duration interval =
+  const raft::Duration interval =
       std::clamp(raft::Duration(audience * kPauseUsPerSubscriber),
                  kPollIntervalMin, kCrowdPollInterval);
   if (!result.unchanged) {
     const uint64_t digest =
         DigestOfResponse(result.done.from_handler, result.done.text);
     const bool same = std::exchange(topic.digest, digest) == digest;
-    if (same && result.had_digest) interval = kOldHostPollInterval;
     Tell(topic, same ? topic.served : 0, topic.covered,
          SubscriptionChanged::Kind::kResponse, std::move(result.done), env);
     topic.served = topic.covered;

@@ -206,25 +206,6 @@ TEST_F(PollTest, ManySubscribersPollLessOften) {
   Sent();
 }
 
-TEST_F(PollTest, AnOldHostIsPolledOncePerSecond) {
-  Watch(1);
-  FindHolder();
-  Reply(Sent(), "x");
-  Told(Kind::kResponse);
-  Pass(10);
-  Reply(Sent(), "x");
-  EXPECT_EQ(Told(Kind::kResponse), Subscribers{});
-  Pass(999);
-  for (const auto& sent : Take<SendActorRequest>()) {
-    EXPECT_FALSE(sent.request.actor.has_value());
-  }
-  Pass(1);
-  subscriptions_.polls().OnLink(MessageAnswered{"a"}, &env_);  // to a ping
-  Reply(Sent(), "", CallOutcome::kFailed);
-  EXPECT_EQ(Told(Kind::kEnded), Subscribers{1});
-  EXPECT_EQ(subscriptions_.size(), 0U);
-}
-
 TEST_F(PollTest, TheCurrentResponseFollowsARefusal) {
   Watch(1);
   FindHolder();

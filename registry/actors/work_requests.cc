@@ -23,10 +23,7 @@ bool SetClockOffset(ClusterTime time, raft::Time asked_at,
                     ActorEnvironment* env) {
   const raft::Duration lowest = time - env->now;
   const raft::Duration before = std::exchange(env->clock_offset, lowest);
-  if (env->now - asked_at <= kClockLagMax ||
-      env->options.library < kSchedulingSince) {
-    return true;
-  }
+  if (env->now - asked_at <= kClockLagMax) return true;
   if (before == raft::Duration(0)) return false;
   if (before <= lowest + kClockLagMax.value()) return true;
   env->clock_offset = std::min(before, time - asked_at);
@@ -36,17 +33,12 @@ bool SetClockOffset(ClusterTime time, raft::Time asked_at,
 }  // namespace
 
 bool WorkRequests::MayAsk(const HostedType& type, const Env& env) const {
-  const bool knows_messages = env.options.library >= kSchedulingSince ||
-                              (env.options.library == kMessagesSince &&
-                               type.settings.delivery_threads > 0);
-  return !asking_ && accepting_ && type.settings.durable && knows_messages &&
-         ask_at_ <= env.now;
+  return !asking_ && accepting_ && type.settings.durable && ask_at_ <= env.now;
 }
 
 void WorkRequests::Ask(const HostedType& type, size_t room, Env* env) {
   using Threads = DueActors::Threads;
   const HostActors& settings = type.settings;
-  const bool hands_over = env->options.library >= kSchedulingSince;
   const bool has_peer = type.condition.PeerDelivers();
   if (type.condition.stuck() || env->now < rests_until_) room = 0;
   const Threads threads = settings.delivery_threads == 0 ? Threads::kNone
@@ -55,7 +47,7 @@ void WorkRequests::Ask(const HostedType& type, size_t room, Env* env) {
   poll_at_ = raft::Time::Never();
   if (threads == Threads::kNone && type.condition.stuck()) return;
   if (threads == Threads::kBusy) {
-    if (!has_peer || !hands_over) return;
+    if (!has_peer) return;
     if (env->now < sent_at_ + kPollInterval) {
       poll_at_ = sent_at_ + kPollInterval;
       return;
@@ -71,12 +63,12 @@ void WorkRequests::Ask(const HostedType& type, size_t room, Env* env) {
       static_cast<uint32_t>(std::min(room, env->Batch(kTakenActorsMax))),
       own_only};
   // The host must soon ask again if it may regain room. The first response of
-  // each leader tells it the cluster's time and version.
+  // each leader tells it the cluster's time.
   if (own_only && threads == Threads::kFree) due.wait = kUselessOfferPause;
-  if (threads == Threads::kBusy || (hands_over && !answered_)) {
+  if (threads == Threads::kBusy || !answered_) {
     due.wait = kPollWait;
   }
-  if (hands_over) due.host = {patience(), settings.without_node, threads};
+  due.host = {patience(), settings.without_node, threads};
   asking_ = true;
   polled_ = threads == Threads::kBusy;
   sent_at_ = env->now;
@@ -102,7 +94,6 @@ std::vector<DueActor>* WorkRequests::OnDue(HostedType* type, CallResult* result,
   if (round_trip_ == raft::Duration(0)) {
     round_trip_ = std::min(env->now - sent_at_, kUselessOfferPause);
   }
-  env->cluster_version = std::max(env->cluster_version, page.version);
   cluster_full_ = page.cluster_full;
   if (std::exchange(one_host_, page.one_host) && !page.one_host) {
     ++type->confinements_ended;
@@ -133,10 +124,6 @@ void WorkRequests::OnTaken(HostedType* type, const CallResult& result,
       type->condition.has_peers()) {
     rests_until_ = env->now + kRefusedTakePause;
   }
-}
-
-void WorkRequests::PauseForVersion(raft::Time now) {
-  ask_at_ = now + kRefusedTakePause;
 }
 
 void WorkRequests::Pause(HostedType* type, const CallResult& result, Env* env) {

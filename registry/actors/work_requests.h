@@ -30,7 +30,6 @@ class WorkRequests {
   void NoteUselessOffer(raft::Time now);
   void Take(const HostedType& type, TakeMessages take, Env* env);
   void OnTaken(HostedType* type, const CallResult& result, Env* env);
-  void PauseForVersion(raft::Time now);
 
   bool polled() const { return polled_; }  // the last request had no room
   // The last request was for more actors than the host has room for.

@@ -189,7 +189,7 @@ void Client::OnEvent(ResponseReceived&& event, ClientEffects* effects) {
 void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
                         ClientResponse&& response, ClientEffects* effects) {
   const auto* failure = std::get_if<Failure>(&response.body);
-  if (IsTooEarly(*lane, attempt, response)) {
+  if (IsTooEarly(attempt, response)) {
     lane->route.OnAnswered();
     lane->answered = true;
     return Park(*lane, std::get<CallId>(attempt.asker), *failure);
@@ -225,7 +225,7 @@ void Client::OnResponse(LaneState* lane, const Outstanding& attempt,
   }
 }
 
-bool Client::IsTooEarly(const LaneState& lane, const Outstanding& attempt,
+bool Client::IsTooEarly(const Outstanding& attempt,
                         const ClientResponse& response) const {
   const auto* failure = std::get_if<Failure>(&response.body);
   const auto* id = std::get_if<CallId>(&attempt.asker);
@@ -234,15 +234,10 @@ bool Client::IsTooEarly(const LaneState& lane, const Outstanding& attempt,
                        failure->detail.starts_with(kTooManyWatches);
   const bool told = failure->error == Error::kUnavailable &&
                     (limited || failure->detail.starts_with(kNeedsVersion));
-  // Release 1.0 takes a later operation for damaged bytes.
-  const bool misread =
-      failure->error == Error::kInvalid && failure->detail == "command";
-  if (!told && !misread) return false;
+  if (!told) return false;
   const auto call = calls_.find(*id);
   if (call == calls_.end() || call->second.request != response.id) return false;
-  const auto* command = std::get_if<Command>(&call->second.body);
-  if (command == nullptr) return limited;
-  return told || VersionOf(command->operation) > lane.version;
+  return limited || std::holds_alternative<Command>(call->second.body);
 }
 
 // It is asked again later, and until then nothing waits for it. Else
@@ -260,10 +255,7 @@ void Client::Park(const LaneState& lane, CallId id, const Failure& failure) {
   const std::string& why = failure.detail;
   if (why.starts_with(kTooManyWatches)) call.fails_with = why;
   refusal_ = trouble_ =
-      lane.route.address() +
-      (failure.error == Error::kInvalid
-           ? " runs a release that is too old for this"
-           : " answered unavailable (" + failure.detail + ")");
+      lane.route.address() + " answered unavailable (" + why + ")";
 }
 
 void Client::UnparkDue(ClientEffects* effects) {
@@ -460,9 +452,6 @@ void Client::Requeue(CallId id, ClientEffects* effects) {
     GiveUp(id, Error::kSessionExpired, "the session is no more", effects);
     return;
   }
-  // A request without changes only lists the members, so it can be repeated.
-  const auto* members = std::get_if<ChangeMembersRequest>(&call.body);
-  if (members != nullptr && members->changes.empty()) call.maybe_done = false;
   if (IsAboutCluster(call.body) && call.maybe_done) {
     GiveUp(id, Error::kOutcomeUnknown, trouble_, effects);
     return;

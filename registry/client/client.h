@@ -137,10 +137,12 @@ class Client {
       std::variant<Command, ReadRequest, StatusRequest, TransferRequest,
                    ChangeMembersRequest, KeepAliveRequest>;
   // A request about the cluster has no session, so that a repeat could be done
-  // twice: it is sent again only while no member can have done it.
+  // twice: it is sent again only while no member can have done it. A request
+  // without changes only lists the members.
   static bool IsAboutCluster(const Body& body) {
+    const auto* members = std::get_if<ChangeMembersRequest>(&body);
     return std::holds_alternative<TransferRequest>(body) ||
-           std::holds_alternative<ChangeMembersRequest>(body);
+           (members != nullptr && !members->changes.empty());
   }
 
   struct Call {
@@ -296,9 +298,9 @@ class Client {
                    const ClientResponse& response);
   void MeasureRoundTrip(const Outstanding& attempt);
   void Dial(LaneState* lane, ClientEffects* effects);
-  // Whether the cluster, or this release of its leader, is too old for the
-  // call, or the account has used up its requests for now.
-  bool IsTooEarly(const LaneState& lane, const Outstanding& attempt,
+  // Whether the cluster version is too low for the call, or the account has
+  // used up its requests for now.
+  bool IsTooEarly(const Outstanding& attempt,
                   const ClientResponse& response) const;
   void Park(const LaneState& lane, CallId id, const Failure& failure);
   void UnparkDue(ClientEffects* effects);

@@ -404,12 +404,7 @@ Client::Lane Client::LaneFor(const Body& body) const {
 bool Client::IsTooOldFor(const LaneState& lane, CallId id) const {
   if (lane.version >= raft::kNewestVersion) return false;
   const auto* read = std::get_if<ReadRequest>(&calls_.at(id).body);
-  if (read == nullptr) return false;
-  // An older member would treat a history request as a watch.
-  constexpr raft::Version kHistorySince{4};
-  const auto* changes = std::get_if<Changes>(&read->operation);
-  const bool history = changes != nullptr && changes->newest != 0;
-  return (history ? kHistorySince : VersionOf(read->operation)) > lane.version;
+  return read != nullptr && VersionOf(read->operation) > lane.version;
 }
 
 // On the watch lane, a request can move from member to member without taking
@@ -481,10 +476,8 @@ void Client::Send(LaneState* lane, CallId id, ClientEffects* effects) {
       call.body);
 }
 
-// The member replaces a waiting request by one with the same ID. An older
-// release would respond to both, and so gain nothing.
+// The member replaces a waiting request by one with the same ID.
 void Client::OnEvent(const CancelRead& event, ClientEffects* effects) {
-  constexpr raft::Version kCancelSince{6};
   const auto found = calls_.find(event.call);
   if (found == calls_.end()) return;
   const Call& call = found->second;
@@ -496,7 +489,7 @@ void Client::OnEvent(const CancelRead& event, ClientEffects* effects) {
   ReadRequest read = std::get<ReadRequest>(call.body);
   auto* changes = std::get_if<Changes>(&read.operation);
   if (changes != nullptr && changes->wait > raft::Duration(0) &&
-      call.request != 0 && lane.version >= kCancelSince) {
+      call.request != 0) {
     changes->wait = raft::Duration(0);
     effects->push_back(SendRequest{
         lane.route.link(),

@@ -425,25 +425,6 @@ TEST(ClientTest, WhatTheClusterDoesNotKnowYetHoldsUpNothing) {
   EXPECT_EQ(hand.ResultOf(1), Error::kOk);
 }
 
-// Release 1.0 takes it for damaged bytes. One that should know it is right.
-TEST(ClientTest, WhatAnOldLeaderDoesNotKnowIsAskedAgain) {
-  Hand hand;
-  hand.OpenSessionNow();
-  const Failure unknown{Error::kInvalid, "command"};
-  hand.Start(1, Operation(DropRegistry{"r"}));
-  hand.Answer(hand.last(), unknown);
-  EXPECT_EQ(hand.ResultOf(1), Error::kInvalid);
-
-  hand.Cut();
-  while (hand.dials.size() == 1) hand.TickTo(hand.client.NextDeadline());
-  hand.Step(LinkOpened{hand.link, raft::kFirstVersion});
-  hand.Start(2, Operation(DropRegistry{"r"}), hand.now + Millis(1));
-  hand.Answer(hand.last(), unknown);
-  EXPECT_FALSE(hand.done.contains(2));
-  hand.TickTo(hand.now + Millis(1));
-  EXPECT_EQ(hand.ResultOf(2), Error::kUnavailable);
-}
-
 TEST(ClientTest, WhatCannotBeSentIsRefusedAtOnce) {
   Hand hand;
   hand.OpenSessionNow();

@@ -28,7 +28,6 @@ class NodeSurvey {
   // When a round must begin or end.
   raft::Time NextDeadline() const { return due_; }
   bool in_round() const { return in_round_; }
-  raft::Time returned_at() const { return returned_at_; }
 
   // Both begin a round, and draw the IDs of its links from the client's.
   void Compare(raft::Time now, const std::vector<std::string>& endpoints,

@@ -11,16 +11,18 @@ namespace {
 constexpr raft::Duration kCleanupRetry = raft::Millis(200);
 constexpr std::string_view kEventStreamType = "text/event-stream";
 constexpr raft::Duration kVersionTimeout = raft::Millis(2'000);
+// The Python client gives up after 5 s by default.
+constexpr raft::Duration kFirstVersionTimeout = raft::Millis(4'500);
 
-// A command waits for the cluster version that it needs. If an older node holds
-// the version back, the client must learn that before its own timeout. The
-// first version tells nothing, because every new cluster begins with it.
+// A command waits for the cluster version that it needs. If a member holds the
+// version back, the client must learn that before its own timeout. The first
+// version gets the longest wait, because every new cluster begins with it.
 raft::Duration TimeoutOf(const CallBody& body, raft::Duration usual,
                          raft::Version known) {
   const auto* operation = std::get_if<Operation>(&body);
-  const bool held_back = operation != nullptr && known > raft::kFirstVersion &&
-                         VersionOf(*operation) > known;
-  return held_back ? kVersionTimeout : usual;
+  if (operation == nullptr || VersionOf(*operation) <= known) return usual;
+  return known > raft::kFirstVersion ? kVersionTimeout
+                                     : std::min(usual, kFirstVersionTimeout);
 }
 
 }  // namespace

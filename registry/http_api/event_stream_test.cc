@@ -206,9 +206,9 @@ class StreamReader {
 
 std::unique_ptr<HttpExchange> ExchangeFor(const std::string& target,
                                           const std::string& last_id = "") {
-  return std::get<std::unique_ptr<HttpExchange>>(RouteRead(
-      {.method = "GET", .last_event_id = last_id}, ParseTarget(target).value(),
-      raft::kNewestVersion, raft::Time()));
+  return std::get<std::unique_ptr<HttpExchange>>(
+      RouteRead({.method = "GET", .last_event_id = last_id},
+                ParseTarget(target).value(), raft::Time()));
 }
 
 void RunStream(uint64_t seed, Coverage* coverage) {

@@ -20,9 +20,6 @@ HistoryExchange::HistoryExchange(ReadQuery query, ChangeCursor from,
 std::optional<HttpResponse> HistoryExchange::OnReply(const ReadReply& reply,
                                                      raft::Time) {
   const bool probed = std::exchange(probing_, false);
-  if (!probed && LacksHistory(reply)) {
-    return ErrorResponse(Error::kInvalid, kHistoryNeedsUpgrade, false);
-  }
   if (reply.error != Error::kOk) return RespondWithError(reply);
   if (probed) {
     if (asked_.through > reply.revision) {

@@ -11,9 +11,6 @@
 namespace raregistry::registry {
 namespace {
 
-// Older nodes refuse READ_AT, and any node may get the next request.
-constexpr raft::Version kReadAtSince{6};
-
 std::optional<Revision> ParseCursorRevision(std::string_view text) {
   const auto number = ParseInteger(text);
   if (!number.ok() || *number < 0) return std::nullopt;
@@ -35,10 +32,9 @@ std::optional<ListCursor> ListCursor::Parse(std::string_view text) {
   return cursor;
 }
 
-std::string ListCursor::ToParameter(raft::Version version) const {
-  std::string text = absl::StrCat(after->revision.value());
-  if (version >= kReadAtSince) absl::StrAppend(&text, "-", read_at->value());
-  return absl::StrCat(text, ",", PercentEncoded(after->key));
+std::string ListCursor::ToParameter() const {
+  return absl::StrCat(after->revision.value(), "-", read_at->value(), ",",
+                      PercentEncoded(after->key));
 }
 
 ReadOperation ListCursor::Next(List list) const {

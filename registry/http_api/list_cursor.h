@@ -7,7 +7,6 @@
 #include <string>
 #include <string_view>
 
-#include "raft/base/version.h"
 #include "registry/protocol/command.h"
 
 namespace raregistry::registry {
@@ -19,9 +18,8 @@ struct ListCursor {
 
   // "TOKEN,KEY" or "TOKEN-READ_AT,KEY".
   static std::optional<ListCursor> Parse(std::string_view text);
-  // Percent-encoded text that every node of a cluster at `version` accepts.
-  // Requires that a registration has been passed.
-  std::string ToParameter(raft::Version version) const;
+  // Percent-encoded text. Requires that a registration has been passed.
+  std::string ToParameter() const;
 
   // The next read for `list`: a page or, rarely, the kinds of the registries.
   ReadOperation Next(List list) const;

@@ -145,12 +145,8 @@ class TargetsRead final : public ReadExchange {
 
 class NamesRead final : public Listing {
  public:
-  NamesRead(ReadQuery asked, ListCursor from, uint32_t limit,
-            raft::Version version)
-      : Listing(std::move(asked)),
-        limit_(limit),
-        version_(version),
-        cursor_(std::move(from)) {
+  NamesRead(ReadQuery asked, ListCursor from, uint32_t limit)
+      : Listing(std::move(asked)), limit_(limit), cursor_(std::move(from)) {
     ReadPage();
   }
 
@@ -192,12 +188,11 @@ class NamesRead final : public Listing {
 
   std::string NextPath() const {
     return absl::StrCat("/v1/names/", PercentEncoded(query().registry),
-                        "?from=", cursor_.ToParameter(version_),
+                        "?from=", cursor_.ToParameter(),
                         RepeatedParameters(limit_));
   }
 
   const uint32_t limit_;
-  const raft::Version version_;
   ListCursor cursor_;
   ValueLines lines_;
 };
@@ -321,10 +316,8 @@ std::unique_ptr<HttpExchange> NewSessionsRead(ReadQuery query) {
 }
 
 std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query, ListCursor from,
-                                           uint32_t limit,
-                                           raft::Version version) {
-  return std::make_unique<NamesRead>(std::move(query), std::move(from), limit,
-                                     version);
+                                           uint32_t limit) {
+  return std::make_unique<NamesRead>(std::move(query), std::move(from), limit);
 }
 
 std::unique_ptr<HttpExchange> NewTargetsRead(ReadQuery query) {

@@ -19,8 +19,7 @@ std::unique_ptr<HttpExchange> NewRegistriesRead(ReadQuery query);
 std::unique_ptr<HttpExchange> NewSessionsRead(ReadQuery query);
 // GET /v1/names/REGISTRY: the page after `from`. A `limit` of 0 is the default.
 std::unique_ptr<HttpExchange> NewNamesRead(ReadQuery query, ListCursor from,
-                                           uint32_t limit,
-                                           raft::Version version);
+                                           uint32_t limit);
 // GET /v1/names/REGISTRY?output=prometheus, also with a key: the format of
 // Prometheus's HTTP service discovery.
 std::unique_ptr<HttpExchange> NewTargetsRead(ReadQuery query);

@@ -76,8 +76,8 @@ class MessageSendExchange final : public WriteExchange {
  private:
   Outcome OnReply(const CallResult& result, raft::Time) override {
     const auto& reply = std::get<CommandReply>(result);
-    // Below cluster version 6, a used sequence number always gets the stored
-    // response. Only that of an update can be told apart, by its `current`.
+    // A response that was stored below cluster version 6 is returned for any
+    // request. Only that of an update can be told apart, by its `current`.
     if (reply.detail == kSequenceReused || reply.current.has_value()) {
       return Fail(Error::kConflict, "sequence");
     }

@@ -28,12 +28,8 @@ constexpr raft::Duration kLongPollWaitDefault = raft::Millis(30'000);
 // and continues; Route then discards the exchange.
 class ReadRouter {
  public:
-  ReadRouter(const HttpRequest* request, const HttpTarget* target,
-             raft::Version version)
-      : request_(request),
-        path_(&target->path),
-        version_(version),
-        parameters_(target) {}
+  ReadRouter(const HttpRequest* request, const HttpTarget* target)
+      : request_(request), path_(&target->path), parameters_(target) {}
 
   HttpRoute Route(raft::Time now) {
     std::unique_ptr<HttpExchange> exchange = Choose(now);
@@ -108,7 +104,7 @@ class ReadRouter {
     const uint32_t limit = ParseLimit();
     ListCursor from = ParseListCursor("from");
     if (parameters_.Flag("count")) return NewCountRead(query_);
-    return NewNamesRead(query_, std::move(from), limit, version_);
+    return NewNamesRead(query_, std::move(from), limit);
   }
 
   std::unique_ptr<HttpExchange> RouteRecord() {
@@ -291,7 +287,6 @@ class ReadRouter {
 
   const HttpRequest* const request_;
   const std::vector<std::string>* const path_;
-  const raft::Version version_;  // of the cluster
   Parameters parameters_;
   ReadQuery query_;
 };
@@ -299,8 +294,8 @@ class ReadRouter {
 }  // namespace
 
 HttpRoute RouteRead(const HttpRequest& request, const HttpTarget& target,
-                    raft::Version version, raft::Time now) {
-  return ReadRouter(&request, &target, version).Route(now);
+                    raft::Time now) {
+  return ReadRouter(&request, &target).Route(now);
 }
 
 }  // namespace raregistry::registry

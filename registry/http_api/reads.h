@@ -4,14 +4,13 @@
 #define RAREGISTRY_REGISTRY_HTTP_API_READS_H_
 
 #include "raft/base/types.h"
-#include "raft/base/version.h"
 #include "registry/http_api/request.h"
 #include "registry/http_api/routes.h"
 
 namespace raregistry::registry {
 
 HttpRoute RouteRead(const HttpRequest& request, const HttpTarget& target,
-                    raft::Version version, raft::Time now);
+                    raft::Time now);
 
 }  // namespace raregistry::registry
 

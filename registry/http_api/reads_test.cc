@@ -24,7 +24,7 @@ class ReadsTest : public testing::Test {
   }
 
   HttpRoute Route(const std::string& target, const HttpRequest& request = {}) {
-    return RouteRead(request, ParseTarget("/v1/" + target).value(), version_,
+    return RouteRead(request, ParseTarget("/v1/" + target).value(),
                      raft::Time());
   }
   std::unique_ptr<HttpExchange> Begin(const std::string& target,
@@ -71,7 +71,6 @@ class ReadsTest : public testing::Test {
     return page.body.substr(start, page.body.find('"', start) - start);
   }
 
-  raft::Version version_ = raft::kNewestVersion;
   TestCluster cluster_;
   const SessionId session_ = cluster_.Open();
 };
@@ -144,12 +143,10 @@ TEST_F(ReadsTest, AResponseOfSeveralPagesHasEachUniqueNameOnce) {
   }
 }
 
-TEST_F(ReadsTest, TheNextPathSuitsOlderNodesUntilTheUpgradeEnds) {
+TEST_F(ReadsTest, TheCursorMayOmitTheRevisionOfItsPage) {
   Put("u", "a");
   Put("u", "b");
   EXPECT_EQ(NextOf(Get("names/u?limit=1")), "names/u?from=5-6,a&limit=1");
-  version_ = raft::Version(5);
-  EXPECT_EQ(NextOf(Get("names/u?limit=1")), "names/u?from=5,a&limit=1");
   // Python clients check a hold in this way.
   EXPECT_EQ(Occurrences(Get("names/u?from=4,a").body, R"("key":"a")"), 1);
   for (const std::string wrong : {"5-6", "5-,a", "-6,a", "5--6,a", "5-6-7,a"}) {

@@ -1,5 +1,4 @@
 // The routes of /v1/records against the state machine.
-#include <functional>
 #include <string>
 #include <variant>
 
@@ -45,16 +44,11 @@ class RecordRoutesTest : public testing::Test {
     return std::get<HttpResponse>(route).status;
   }
   CallResult Execute(const CallBody& call) {
-    if (std::holds_alternative<StatusRequest>(call)) {
-      return StatusReply{.version = version_};
-    }
     const auto* operation = std::get_if<Operation>(&call);
     if (operation == nullptr) {
       return cluster_.Read(0, std::get<ReadRequest>(call));
     }
-    CommandReply reply = Do(*operation);
-    if (std::holds_alternative<Unregister>(*operation)) after_release_();
-    return reply;
+    return Do(*operation);
   }
   std::string Stored() {
     Ask("GET", "r/k?output=value");
@@ -68,8 +62,6 @@ class RecordRoutesTest : public testing::Test {
   NodeKnowledge knowledge_;
   SessionId session_ = cluster_.Open();
   std::string body_;
-  raft::Version version_ = raft::kNewestVersion;  // as the node reports it
-  std::function<void()> after_release_ = [] {};
 };
 
 TEST_F(RecordRoutesTest, StoresAnyBytes) {
@@ -144,29 +136,6 @@ TEST_F(RecordRoutesTest, ForceWithATokenReleasesOnlyThatHolder) {
   EXPECT_TRUE(Said("the holder with this token is gone")) << body_;
   EXPECT_EQ(Ask("PUT", "r/k?force&token=0", "third"), 400);
   EXPECT_TRUE(Held());
-  EXPECT_EQ(Stored(), "first");
-}
-
-TEST_F(RecordRoutesTest, ForceInTwoStepsDoesNotInviteARetry) {
-  version_ = SaveRecord::kSince;
-  Hold();
-  Do(Claim{"r", "k", std::string("waiter")});
-  EXPECT_EQ(Ask("PUT", "r/k?force", "v"), 409);
-  EXPECT_TRUE(Said("another holder took it"));
-  EXPECT_TRUE(Held());
-}
-
-TEST_F(RecordRoutesTest, ForceInTwoStepsReleasesAReactivatedActorAFewTimes) {
-  version_ = SaveRecord::kSince;
-  int reactivations = 2;
-  after_release_ = [&] {
-    if (reactivations-- > 0) Hold("actor");
-  };
-  Hold("actor");
-  EXPECT_EQ(Ask("PUT", "r/k?force", "first"), 200);
-  reactivations = 100;
-  Hold("actor");
-  EXPECT_EQ(Ask("PUT", "r/k?force", "second"), 409);
   EXPECT_EQ(Stored(), "first");
 }
 

@@ -33,7 +33,7 @@ RegistrationExchange::RegistrationExchange(SessionRequest session,
   if (known.has_value() && !session_.hold) {
     Renew(&RegistrationExchange::OnKnownSessionRenewed);
   } else {
-    Write();
+    Act();
   }
 }
 
@@ -53,7 +53,7 @@ bool RegistrationExchange::OnFailure(const Failure& failure, raft::Time now) {
   }
   // The leader accepts a repeated registration beyond the rate.
   if (failure.detail.contains(kTooManyRequests)) {
-    return !Write().has_value();
+    return !Act().has_value();
   }
   return !Call(next(), then_,
                raft::Duration(kCallTimeout - kFirstLookupTimeout))
@@ -93,7 +93,7 @@ WriteExchange::Outcome RegistrationExchange::OnKnownSessionRenewed(
   if (std::get<KeepAliveReply>(result).error != Error::kOk) {
     knowledge_->ForgetSession(session_.name);
     lease_ = {};
-    return Write();
+    return Act();
   }
   lease_.renewed = called_;
   removals_ = std::get<KeepAliveReply>(result).removals;
@@ -105,39 +105,16 @@ WriteExchange::Outcome RegistrationExchange::OnKnownSessionRenewed(
 WriteExchange::Outcome RegistrationExchange::OnKnownNameRead(
     const CallResult& result) {
   const Registration* own = FindOwn(std::get<ReadReply>(result));
-  if (own == nullptr || own->value != name_.value) return Write();
+  if (own == nullptr || own->value != name_.value) return Act();
   if (name_.create.has_value() &&
       !knowledge_->HasKind(name_.registry, *name_.create, own->revision)) {
-    return Write();
+    return Act();
   }
   registration_ = *own;
   return Respond();
 }
 
 // ------------------------------------------------------------------ the write
-
-// A fenced process needs the same cluster version as the check.
-bool RegistrationExchange::StateMachineChecksKind() const {
-  return name_.process != 0 ||
-         knowledge_->cluster_version() >= ActFor::kGuardedSince;
-}
-
-WriteExchange::Outcome RegistrationExchange::Write() {
-  if (!name_.create.has_value() || StateMachineChecksKind()) return Act();
-  return Read(ListRegistries{}, &RegistrationExchange::OnKindsRead);
-}
-
-WriteExchange::Outcome RegistrationExchange::OnKindsRead(
-    const CallResult& result) {
-  const auto& reply = std::get<ReadReply>(result);
-  if (reply.error != Error::kOk) return Fail(reply.error, reply.detail);
-  const auto found =
-      std::ranges::find(reply.registries, name_.registry, &RegistryInfo::name);
-  if (found == reply.registries.end()) return CreateTheRegistry();
-  knowledge_->RememberKind(name_.registry, found->kind, reply.revision);
-  if (found->kind == name_.create) return Act();
-  return Fail(Error::kKindMismatch, ToString(found->kind));
-}
 
 WriteExchange::Outcome RegistrationExchange::CreateTheRegistry() {
   if (++creations_ > kCreationsMax) {
@@ -191,10 +168,9 @@ WriteExchange::Outcome RegistrationExchange::Act() {
       act.what =
           Register{name_.registry, name_.key, name_.value, name_.process};
     }
-    if (StateMachineChecksKind()) act.kind = name_.create;
+    act.kind = name_.create;
     act.fenced = name_.process != 0;
   }
-  checked_kind_ = act.kind;
   return Call(Operation(std::move(act)), &RegistrationExchange::OnActed);
 }
 
@@ -217,8 +193,8 @@ WriteExchange::Outcome RegistrationExchange::OnActed(const CallResult& result) {
     return CreateTheRegistry();
   }
   if (reply.error != Error::kOk) return Fail(reply);
-  if (checked_kind_.has_value()) {
-    knowledge_->RememberKind(name_.registry, *checked_kind_, reply.revision);
+  if (name_.create.has_value()) {
+    knowledge_->RememberKind(name_.registry, *name_.create, reply.revision);
   }
   if (reply.current.has_value()) {
     MarkChanged();

@@ -1,7 +1,7 @@
 // RegistrationExchange: PUT of a name or of a session, until its response.
 //
 //   a known session:  renew, look up; nothing is written if nothing changes
-//   otherwise:        [check the kind], register, [create the registry]
+//   otherwise:        register, [create the registry]
 //   then:             [take the session for `hold`], [renew], [read the lease]
 //   in the queue:     wait for a change, [renew], [read the queue], look up
 #ifndef RAREGISTRY_REGISTRY_HTTP_API_REGISTRATION_H_
@@ -62,9 +62,6 @@ class RegistrationExchange : public WriteExchange {
   // registration.cc
   Outcome OnKnownSessionRenewed(const CallResult& result);
   Outcome OnKnownNameRead(const CallResult& result);
-  bool StateMachineChecksKind() const;
-  Outcome Write();
-  Outcome OnKindsRead(const CallResult& result);
   Outcome CreateTheRegistry();
   Outcome OnRegistryCreated(const CallResult& result);
   bool HoldsSession() const;
@@ -105,7 +102,6 @@ class RegistrationExchange : public WriteExchange {
   bool acted_ = false;   // the state machine has told the session's number
   bool denied_ = false;  // before the log, so there is no session to end
   uint32_t creations_ = 0;
-  std::optional<RegistryKind> checked_kind_;  // by the last command
   bool half_closed_ = false;
   std::optional<Registration> registration_;
   std::unique_ptr<HttpExchange> successor_;

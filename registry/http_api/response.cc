@@ -221,7 +221,6 @@ constexpr TitleRule kTitleRules[] = {
      .contains = "no such change",
      .title = "the membership change is not valid for the current members"},
     {.error = Error::kInvalid, .title = "the request is invalid"},
-    // The Python package 1.2 compares this title with the detail.
     {.error = Error::kPermissionDenied,
      .contains = kWrongSecret,
      .title = kWrongSecret},
@@ -327,7 +326,6 @@ std::string_view TitleOf(Error error, std::string_view detail) {
   if (error == Error::kNotLeader) error = Error::kUnavailable;
   const Shortage short_of = TakeShortage(&detail);
   if (error == Error::kNoSpace && short_of != Shortage::kUnknown) {
-    // Python packages before 1.7 add the detail "disk" to a title without it.
     return short_of == Shortage::kDisk
                ? "the leader's disk is full; names can be looked up and "
                  "released, but not added"

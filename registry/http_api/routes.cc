@@ -93,7 +93,7 @@ HttpRoute RouteOf(const HttpRequest& request, const HttpTarget& target,
     return RouteTo(HttpAdministration::Of(request, target));
   }
   if (request.method == "GET" || request.method == "HEAD") {
-    return RouteRead(request, target, knowledge->cluster_version(), now);
+    return RouteRead(request, target, now);
   }
   return RouteWrite(request, target, entropy, knowledge, now);
 }

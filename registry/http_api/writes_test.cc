@@ -29,9 +29,11 @@ class TwoNodes : private RequestEntropy {
 
   explicit TwoNodes(raft::Version version = raft::kNewestVersion,
                     bool lease_only = false) {
+    // What the nodes know may lag behind the cluster.
+    const raft::Version actual = std::max(version, ActFor::kSince);
     state_.Apply(raft::Entry{.index = Revision(1),
                              .kind = raft::EntryKind::kVersion,
-                             .payload = raft::Bytes(EncodeVersion(version))});
+                             .payload = raft::Bytes(EncodeVersion(actual))});
     for (size_t i = 0; i < 2; ++i) {
       nodes_.emplace_back(static_cast<RequestEntropy*>(this), lease_only)
           .SetClusterVersion(version);
@@ -182,33 +184,27 @@ void Prepare(TwoNodes* cluster) {
   ASSERT_EQ(cluster->Ask("PUT", "sessions/bob-session?ttl=30s").status, 200);
 }
 
-TEST(WritesTest, WrongKindChangesNothingAtAnyVersionOrNode) {
-  for (const raft::Version version : {ActFor::kSince, ActFor::kGuardedSince}) {
-    TwoNodes cluster(version);
-    const std::string name = "names/dup/mine?session=ann-session&ttl=30s";
-    ASSERT_EQ(cluster.Ask("PUT", name + "&create=duplicate", "old").status,
-              200);
-    const auto before = cluster.Holders("dup", "mine");
-    for (const size_t node : {0u, 1u}) {
-      for (const char* value : {"old", "new"}) {
-        EXPECT_TRUE(
-            Says(cluster.Ask("PUT", name + "&create=unique", value, node), 409,
-                 "kind_mismatch"));
-        EXPECT_EQ(cluster.Holders("dup", "mine"), before);
-      }
+TEST(WritesTest, WrongKindChangesNothingAtAnyNode) {
+  TwoNodes cluster;
+  const std::string name = "names/dup/mine?session=ann-session&ttl=30s";
+  ASSERT_EQ(cluster.Ask("PUT", name + "&create=duplicate", "old").status, 200);
+  const auto before = cluster.Holders("dup", "mine");
+  for (const size_t node : {0u, 1u}) {
+    for (const char* value : {"old", "new"}) {
+      EXPECT_TRUE(Says(cluster.Ask("PUT", name + "&create=unique", value, node),
+                       409, "kind_mismatch"));
+      EXPECT_EQ(cluster.Holders("dup", "mine"), before);
     }
   }
 }
 
 TEST(WritesTest, RepeatedPutWritesNothing) {
-  for (const raft::Version version : {ActFor::kSince, ActFor::kGuardedSince}) {
-    TwoNodes cluster(version);
-    const std::string put = With(kLockOfAnn, "&ttl=30s&create=unique");
-    for (int i = 0; i < 2; ++i) cluster.Ask("PUT", put, "a");
-    const Revision before = cluster.revision();
-    EXPECT_EQ(cluster.Ask("PUT", put, "a").status, 200);
-    EXPECT_EQ(cluster.revision(), before);
-  }
+  TwoNodes cluster;
+  const std::string put = With(kLockOfAnn, "&ttl=30s&create=unique");
+  for (int i = 0; i < 2; ++i) cluster.Ask("PUT", put, "a");
+  const Revision before = cluster.revision();
+  EXPECT_EQ(cluster.Ask("PUT", put, "a").status, 200);
+  EXPECT_EQ(cluster.revision(), before);
 }
 
 TEST(WritesTest, AHoldToleratesSilenceForItsLease) {
@@ -321,6 +317,10 @@ TEST(WritesTest, CommandOfANewerVersionHasAShortTimeout) {
   EXPECT_EQ(cluster.last_timeout(), kCallTimeout);
   cluster.Ask("DELETE", With(kLockOfAnn, "&process=1"));
   EXPECT_LT(cluster.last_timeout(), kCallTimeout);
+  TwoNodes just_created(raft::kFirstVersion);
+  just_created.Ask("DELETE", kLockOfAnn);
+  EXPECT_GT(just_created.last_timeout(), cluster.last_timeout());
+  EXPECT_LT(just_created.last_timeout(), kCallTimeout);
 }
 
 TEST(WritesTest, DeleteCancelsAWaitingPut) {
@@ -480,7 +480,7 @@ TEST(WritesTest, NumberedAdditionCountsOnceAndARefusalChangesNothing) {
 TEST(WritesTest, StatusTellsWhatHappenedToTheName) {
   for (uint64_t seed = 1; seed <= 300; ++seed) {
     std::mt19937_64 draws(seed);
-    TwoNodes cluster(seed % 2 == 0 ? ActFor::kSince : ActFor::kGuardedSince);
+    TwoNodes cluster;
     FailAtRandom(&draws, &cluster);
     for (int i = 0; i < 40; ++i) {
       SCOPED_TRACE(absl::StrCat("seed ", seed, ", request ", i));

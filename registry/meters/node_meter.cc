@@ -10,7 +10,6 @@
 #include "registry/meters/client_meter.h"
 #include "registry/meters/host_reports.h"
 #include "registry/meters/hostless_types.h"
-#include "registry/meters/legacy_fields.h"
 #include "registry/meters/link_meter.h"
 #include "registry/meters/log_meter.h"
 #include "registry/meters/missing_names.h"
@@ -152,8 +151,12 @@ class WindowedMeter final : public NodeMeter {
       programs_.OnNoSession(result->revision);
     }
   }
-  void OnPeerHello(raft::NodeId peer, uint64_t boot) override {
-    restarts_.OnPeerHello(peer, boot, now_);
+  void OnPeerHello(raft::NodeId peer, uint64_t boot,
+                   std::string_view release) override {
+    restarts_.OnPeerHello(peer, boot, release, now_);
+  }
+  void AddPeerReleases(StatusReply* status) const override {
+    restarts_.AddPeerReleases(status);
   }
   void OnInvalidFrame(raft::FrameError error) override {
     invalid_frames_[error] = now_;
@@ -175,7 +178,6 @@ class WindowedMeter final : public NodeMeter {
     if (now_ >= until) {
       top::NodeReport report = Report();
       if (!detailed) Redact(node_.state(), &report);
-      WriteLegacyFields(&report);
       whole = report.SerializeAsString();
       while (report.hosts_size() > kBriefHostsMax) {
         report.mutable_hosts()->RemoveLast();

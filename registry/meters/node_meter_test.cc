@@ -116,6 +116,31 @@ class NodeMeterTest : public testing::Test {
   Sequence sequence;
 };
 
+TEST_F(NodeMeterTest, AStatusNamesTheLatestReleaseOfEachPeer) {
+  Start(3);
+  const size_t peer = (leader + 1) % 3;
+  world->replica(peer).SetMeter(nullptr);
+  meters.erase(meters.begin() + static_cast<ptrdiff_t>(peer));
+  const auto release_after = [&](raft::Release behavior, std::string release) {
+    world->Kill(peer);
+    ReplicaOptions options = world->Options(peer);
+    options.behavior = raft::Behavior(behavior);
+    options.release = std::move(release);
+    EXPECT_TRUE(world->Boot(peer, options).ok());
+    Pass(2'000);
+    EXPECT_EQ(world->replica(peer).Status().release, options.release);
+    const auto status = world->Ask<StatusReply>(admin, StatusRequest{});
+    EXPECT_EQ(status.peer_releases.size(), 2U);
+    const auto stated = std::ranges::find(
+        status.peer_releases, ReplicaHarness::Id(peer), &PeerRelease::node);
+    return stated != status.peer_releases.end() ? stated->release : "absent";
+  };
+  EXPECT_EQ(release_after(raft::Release::k2_0, "2.0.1"), "2.0.1");
+  EXPECT_EQ(release_after(raft::Release::k1_8, "1.8.0"), "");
+  EXPECT_EQ(release_after(raft::Release::k2_0, std::string(99, '2')),
+            std::string(32, '2'));
+}
+
 TEST_F(NodeMeterTest, AReportLastsThreeIntervalsOrUntilItsSessionEnds) {
   Start();
   Send(admin, Sample());
@@ -178,15 +203,15 @@ TEST_F(NodeMeterTest, ListsATypeWithoutHostsOnlyWhileCallersPoll) {
   const ReadRequest poll{Lookup{"accounts.hosts", "host"}};
   repeat(poll);
   Do(EndSession{});
-  EXPECT_EQ(Top().hosts_size(), 0);
+  EXPECT_EQ(Top().hostless_types_size(), 0);
   repeat(poll, 1'000);
-  EXPECT_EQ(Top().hosts_size(), 0);
+  EXPECT_EQ(Top().hostless_types_size(), 0);
   repeat(poll);
-  EXPECT_EQ(Top().hosts().at(0).type(), "accounts");
-  EXPECT_EQ(Top().hosts().at(0).session(), 0u);
-  EXPECT_NE(Top(guest).hosts().at(0).type(), "accounts");
-  Pass(5'000);
+  EXPECT_EQ(Top().hostless_types().at(0), "accounts");
   EXPECT_EQ(Top().hosts_size(), 0);
+  EXPECT_NE(Top(guest).hostless_types().at(0), "accounts");
+  Pass(5'000);
+  EXPECT_EQ(Top().hostless_types_size(), 0);
 }
 
 TEST_F(NodeMeterTest, KeepsACallersReportButOnlyAPermittedCallersText) {

@@ -17,11 +17,22 @@ RestartMeter::RestartMeter(const raft::Raft* raft,
 
 // A late hello of the previous process is no restart.
 void RestartMeter::OnPeerHello(raft::NodeId peer, uint64_t boot,
-                               raft::Time now) {
+                               std::string_view release, raft::Time now) {
+  constexpr size_t kReleaseBytesMax = 32;
   Lives& lives = peers_[peer.slot];
   if (boot == 0 || boot == lives.boot || boot == lives.previous_boot) return;
   if (lives.boot != 0) KeepRecent(now, &lives.restarts);
   lives.previous_boot = std::exchange(lives.boot, boot);
+  lives.stated = {peer, std::string(release.substr(0, kReleaseBytesMax))};
+}
+
+void RestartMeter::AddPeerReleases(StatusReply* status) const {
+  for (const MemberStatus& member : status->members) {
+    const auto found = peers_.find(member.node.slot);
+    if (found != peers_.end() && found->second.stated.node == member.node) {
+      status->peer_releases.push_back(found->second.stated);
+    }
+  }
 }
 
 void RestartMeter::OnVoteRequest(const raft::VoteRequest& request) {

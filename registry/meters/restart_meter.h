@@ -1,15 +1,17 @@
-// RestartMeter remembers recent elections, and the restarts and absences of a
-// node's peers. A node that dies forgets all of that, so a viewer unites the
-// nodes' reports.
+// RestartMeter remembers recent elections, and the releases, restarts and
+// absences of a node's peers. A node that dies forgets all of that, so a viewer
+// unites the nodes' reports.
 #ifndef RAREGISTRY_REGISTRY_METERS_RESTART_METER_H_
 #define RAREGISTRY_REGISTRY_METERS_RESTART_METER_H_
 
 #include <cstdint>
 #include <map>
+#include <string_view>
 #include <vector>
 
 #include "raft/raft.h"
 #include "raregistry/registry/meters/top.pb.h"
+#include "registry/protocol/protocol.h"
 
 namespace raregistry::registry {
 
@@ -19,13 +21,15 @@ class RestartMeter {
   RestartMeter(const raft::Raft* raft, std::vector<raft::Time> crashes,
                raft::Time now);
 
-  void OnPeerHello(raft::NodeId peer, uint64_t boot, raft::Time now);
+  void OnPeerHello(raft::NodeId peer, uint64_t boot, std::string_view release,
+                   raft::Time now);
   void OnVoteRequest(const raft::VoteRequest& request);
   void OnTurnEnd(raft::Time now) {
     if (raft_.term() != led_term_ && raft_.leader().valid()) OnLeader(now);
   }
   void OnSecond(raft::Time now);
   void AddTo(raft::Time now, top::NodeReport* out) const;
+  void AddPeerReleases(StatusReply* status) const;
 
  private:
   struct Election {
@@ -35,6 +39,7 @@ class RestartMeter {
   struct Lives {
     uint64_t boot = 0;
     uint64_t previous_boot = 0;
+    PeerRelease stated;
     bool absent = false;
     std::vector<raft::Time> restarts;
     std::vector<raft::Time> absences;

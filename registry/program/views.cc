@@ -109,11 +109,9 @@ void Views::OnAnswer(ViewId view, CallResult result, ViewsEffects* effects) {
     effects->push_back(ViewHindered{view, std::get<Failure>(result)});
     return Ask(view, &open, effects, /*retry=*/true);
   }
-  // Releases before 1.5 state no cause.
   const bool overtaken = error == Error::kCompacted && open.view.listing() &&
                          (reply->reload == ReloadCause::kTooManyChanges ||
-                          reply->reload == ReloadCause::kMemory ||
-                          reply->reload == ReloadCause::kUnknown);
+                          reply->reload == ReloadCause::kMemory);
   if (error == Error::kNotFound || overtaken) {
     effects->push_back(ViewHindered{view, {error, reply->detail}});
   }

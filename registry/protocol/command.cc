@@ -46,6 +46,8 @@ raft::Version VersionOf(const Operation& operation) {
 }
 
 raft::Version VersionOf(const ReadOperation& operation) {
+  const auto* changes = std::get_if<Changes>(&operation);
+  if (changes != nullptr && changes->newest != 0) return raft::Version(4);
   return std::visit(
       [](const auto& kind) {
         if constexpr (requires { kind.kSince; }) return kind.kSince;

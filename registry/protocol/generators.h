@@ -368,6 +368,9 @@ inline raft::VersionHeld DrawOf(Tag<raft::VersionHeld>) {
           .versions = {raft::Version(DrawNumber<uint32_t>()),
                        raft::Version(DrawNumber<uint32_t>())}};
 }
+inline PeerRelease DrawOf(Tag<PeerRelease>) {
+  return {Draw<raft::NodeId>(), DrawBytes()};
+}
 inline StatusReply DrawOf(Tag<StatusReply>) {
   StatusReply status;
   status.cluster = DrawStrong<raft::ClusterId>();
@@ -393,6 +396,8 @@ inline StatusReply DrawOf(Tag<StatusReply>) {
   status.recorder = DrawMaybe<RecorderStatus>();
   status.fetched = DrawMaybe<FetchReply>();
   status.top = DrawBytes();
+  status.release = DrawBytes();
+  status.peer_releases = DrawSome<PeerRelease>();
   return status;
 }
 

@@ -97,8 +97,9 @@ struct StatusRequest {
   static constexpr std::string_view kName = "StatusRequest";
   bool save_recording = false;
   std::optional<FetchRequest> fetch = std::nullopt;  // not with save_recording
-  // See registry/meters/top.proto. The node's core ignores these two, so digests
-  // and checkpoints omit them, and traces of releases without them replay.
+  // See registry/meters/top.proto. The node's core ignores these two, so
+  // digests and checkpoints omit them, and traces of releases without them
+  // replay.
   bool top = false;
   std::string host_report = {};
   std::string caller_report = {};  // ignored likewise
@@ -234,7 +235,7 @@ struct Removals {
 };
 struct KeepAliveReply {
   static constexpr std::string_view kName = "KeepAliveReply";
-  Error error = Error::kOk;  // or kSessionExpired
+  Error error = Error::kOk;               // or kSessionExpired
   std::optional<Removals> removals = {};  // never from a release before 1.5
   bool lease_only = false;  // of the leader; see NodeConfig::lease_only
   bool operator==(const KeepAliveReply&) const = default;
@@ -284,6 +285,15 @@ struct FetchReply {
   bool operator==(const FetchReply&) const = default;
   RAREGISTRY_FIELDS(pending, error, ids, file_bytes, data)
 };
+// The release that a peer has named in its latest hello. Releases before 2.0
+// name none.
+struct PeerRelease {
+  raft::NodeId node;
+  std::string release;
+  bool operator==(const PeerRelease&) const = default;
+  RAREGISTRY_FIELDS(node, release)
+};
+
 struct StatusReply {
   static constexpr std::string_view kName = "StatusReply";
   raft::ClusterId cluster;
@@ -311,7 +321,9 @@ struct StatusReply {
   std::vector<std::pair<std::string, uint64_t>> counters;
   std::optional<RecorderStatus> recorder;  // absent: it has none
   std::optional<FetchReply> fetched = std::nullopt;
-  std::string top = {};  // an encoded top::NodeReport; empty: no data
+  std::string top = {};      // an encoded top::NodeReport; empty: no data
+  std::string release = {};  // such as "2.0.0"; empty before that release
+  std::vector<PeerRelease> peer_releases = {};
   bool operator==(const StatusReply&) const = default;
   template <typename F>
   void Fields(F&& f) const {

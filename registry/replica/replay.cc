@@ -183,6 +183,8 @@ class TraceRun::Player : public Transport, public DiskQueue {
     if (!behavior.ok()) return behavior.status();
     ReplicaOptions options = OptionsOf(header);
     options.behavior = *behavior;
+    // The release becomes part of hellos, which must fit into a frame.
+    options.release = header.release().substr(0, 64);
     leases_per_check_ = options.limits.leases_per_check;
     now_ = raft::Time(header.now());
     BootState boot;
@@ -217,9 +219,8 @@ class TraceRun::Player : public Transport, public DiskQueue {
     const wire::TraceCheckpoint checkpoint = record_.checkpoint();
     absl::Status status = replica_->Resume(checkpoint, report_.release);
     if (absl::IsFailedPrecondition(status)) {
-      return absl::FailedPreconditionError(std::string(status.message()) +
-                                           " (release " + report_.release +
-                                           ")");
+      return absl::FailedPreconditionError(
+          std::string(status.message()) + " (release " + report_.release + ")");
     }
     if (!status.ok()) return status;
     if (OmitsHistory(checkpoint, replica_->node())) {

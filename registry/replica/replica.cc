@@ -452,6 +452,7 @@ void Replica::Perform(const Event& cause, Effect* effect) {
                 return connections_.QueueToClient(&reply, [&] {
                   if (describe_host_) describe_host_(status);
                   if (meter) meter->AddTo(cause, status);
+                  AddReleases(status);
                 });
               }
             }
@@ -533,7 +534,13 @@ void Replica::Halt(std::string reason) {
 StatusReply Replica::Status() const {
   StatusReply status = node_.Status();
   AddCounters(&status);
+  AddReleases(&status);
   return status;
+}
+
+void Replica::AddReleases(StatusReply* status) const {
+  status->release = options_.release;
+  if (const auto* meter = connections_.meter()) meter->AddPeerReleases(status);
 }
 void Replica::AddCounters(StatusReply* status) const {
   connections_.AddCounters(status);

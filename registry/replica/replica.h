@@ -206,6 +206,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   void Halt(std::string reason) override;
   void Leave(std::string reason) override;
   void AddCounters(StatusReply* status) const;
+  void AddReleases(StatusReply* status) const;
 
   const ReplicaOptions options_;
   const std::function<void(StatusReply*)> describe_host_;

@@ -318,6 +318,7 @@ void ReplicaConnections::QueueHello(
                     .enrollment_response = enrollment};
   if (connection->kind != Kind::kClient) {
     if (!connection->refused) hello.life = options_->life;
+    if (options_->behavior.states_release()) hello.release = options_->release;
   } else if (connection->refused) {
     hello.full = options_->clients_max_text;
   }
@@ -432,7 +433,7 @@ void ReplicaConnections::PeerGreeted(ConnectionId id, Connection* connection,
                                      const raft::Hello& hello) {
   refused_why_[hello.node.slot] = raft::Refusal::kNone;
   founding_->Greeted(hello.node, hello.introduction);
-  if (meter_) meter_->OnPeerHello(hello.node, hello.boot);
+  if (meter_) meter_->OnPeerHello(hello.node, hello.boot, hello.release);
   if (std::exchange(memory_[hello.node.slot], hello.memory) != hello.memory) {
     replica_->Step(MemberMemory{hello.node, hello.memory});
   }

@@ -24,7 +24,10 @@ class ReplicaMeter {
   // Completes the node's response to `request`.
   virtual void AddTo(const Event& request, StatusReply* status) = 0;
   // `boot` differs for each process of the peer.
-  virtual void OnPeerHello(raft::NodeId peer, uint64_t boot) = 0;
+  virtual void OnPeerHello(raft::NodeId peer, uint64_t boot,
+                           std::string_view release) = 0;
+  // Fills in `peer_releases` for the members that the status lists.
+  virtual void AddPeerReleases(StatusReply* status) const = 0;
   virtual void OnInvalidFrame(raft::FrameError error) = 0;
   virtual void OnVoteRequest(const raft::VoteRequest& request) = 0;
 

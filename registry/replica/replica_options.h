@@ -95,7 +95,7 @@ struct ReplicaOptions {
   // The memory for the state and a second copy of it, in bytes, which is
   // reported to the other members. 0 means no limit. See MemoryLimits.
   uint64_t memory = 0;
-  std::string release;      // of the program, for its trace
+  std::string release;      // of the program, such as "2.0.0"
   raft::Behavior behavior;  // Only replays and simulations change it.
 };
 

@@ -12,15 +12,6 @@ namespace raregistry::registry {
 
 inline constexpr uint32_t kHistoryLimitDefault = 100;
 
-// A node of release 1.2 or older treats the request as a watch.
-inline bool LacksHistory(const ReadReply& reply) {
-  return !reply.history.has_value() &&
-         (reply.error == Error::kOk || reply.error == Error::kCompacted);
-}
-inline constexpr std::string_view kHistoryNeedsUpgrade =
-    "the node that responded is too old to report a history; send the request "
-    "to a node of release 1.3 or later";
-
 // The request for the page after `reply`, which has `more`.
 Changes OlderHistory(Changes asked, const ReadReply& reply);
 

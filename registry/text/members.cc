@@ -57,6 +57,10 @@ std::string_view ReasonOf(raft::Versions versions, raft::Version above) {
   return versions.understands <= above ? "older-release" : "configured";
 }
 
+std::string ReleaseText(const std::string& stated) {
+  return stated.empty() ? "1.x" : stated;
+}
+
 void WriteFields(const StatusReply& status, JsonWriter* json) {
   // All 64 bits are used, which a JSON number cannot hold.
   json->Key("cluster").Text(HexOf(status.cluster.value()));
@@ -77,6 +81,12 @@ void WriteFields(const StatusReply& status, JsonWriter* json) {
   json->Key("registrations").Unsigned(status.registrations);
   json->Key("room").Text(ToString(status.room));
   json->Key("short_of").Text(ShortOf(status));
+  json->Key("release").Text(ReleaseText(status.release));
+  json->Key("peer_releases").BeginObject();
+  for (const auto& [node, release] : status.peer_releases) {
+    json->Key(raft::ToString(node)).Text(ReleaseText(release));
+  }
+  json->EndObject();
   json->Key("version").Unsigned(status.version.value());
   json->Key("version_held_by").BeginArray();
   for (const raft::VersionHeld& held : status.version_held) {

@@ -14,6 +14,8 @@ namespace raregistry::registry {
 
 std::string_view RoleName(raft::Role role);
 std::string DigestText(const StatusReply& status);
+// "1.x" for a node that states no release.
+std::string ReleaseText(const std::string& stated);
 // Why a member keeps the cluster version from rising, in one word.
 std::string_view ReasonOf(raft::Versions versions, raft::Version above);
 

@@ -212,7 +212,9 @@ constexpr Rewording kRewordings[] = {
     {kPhrase, kAny, "(a new leader)", "(a new leader is taking over)"},
     {kPhrase, kAny, "the log waits for room on the disk",
      "the node cannot write its Raft log because its disk is full"},
-    {kPhrase, kAny, ", and this is ", ", but the cluster is at version "},
+    {kPhrase, kAny, ", and this is ",
+     " (`registryctl status` says what to upgrade), but the cluster is at "
+     "version "},
     {kPhrase, kAny, " holds it back", " is blocking the version upgrade"},
     {kPhrase, kAny, "the answer exceeds a frame",
      "the response is too large to send"},

@@ -7,7 +7,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "registry/meters/call_source.h"
-#include "registry/meters/legacy_fields.h"
 #include "registry/text/members.h"
 
 namespace raregistry::registry {
@@ -28,6 +27,13 @@ raft::NodeId LeaderOfAMajority(const std::vector<MemberReport>& members) {
   return raft::kNobody;
 }
 
+// FORMAT: release 1.8 repeats each hostless type as a Host without a session.
+void ReadLegacyFields(top::NodeReport* report) {
+  auto& hosts = *report->mutable_hosts();
+  const auto is_type = [](const top::Host& one) { return one.session() == 0; };
+  hosts.erase(std::remove_if(hosts.begin(), hosts.end(), is_type), hosts.end());
+}
+
 }  // namespace
 
 uint64_t Rate(float rate) {
@@ -39,14 +45,12 @@ bool DelaysWork(const top::KeyLoad& key) {
          key.message_wait_micros() >= kLongMessageWaitMicros;
 }
 
-// A host of release 1.6 does not say whether messages wait.
 bool IsHarmlessJob(const KeyView& one) {
   constexpr uint64_t kJobMicrosMax = 300'000'000;
   if (one.key->hung_micros() > 0 && one.key->message_wait_micros() == 0) {
     return false;  // The node could not tell.
   }
   return one.key->hung_micros() < kJobMicrosMax &&
-         one.host->report().uptime_micros() > 0 &&
          CallSource::FromWire(one.key->caller_session()).kind ==
              CallSource::Kind::kMessages &&
          !DelaysWork(*one.key);

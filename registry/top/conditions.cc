@@ -135,7 +135,10 @@ constexpr ConditionSpec kRows[] = {
     {kJoining, "joining", kNotice, 15, "", kNeedsNoAction,
      "If this lasts, read the node's diagnostic log."},
     {kVersionHeld, "version_held", kNotice, 15, "", kNeedsNoAction,
-     "Finish the upgrade, or remove the `cluster_version` setting."},
+     "Upgrade the member, and remove its `cluster_version` setting. Start an "
+     "absent member, or run `registryctl member remove`."},
+    {kReleasesDiffer, "releases_differ", kNotice, 15, "", kNeedsNoAction,
+     "Finish the upgrade."},
     {kInvalidFrames, "invalid_frames", kNotice, 30, "", kNeedsNoAction,
      "If the count grows, look for the sender in the node's diagnostic log."},
     {kNotQueried, "not_queried", kNotice, 15, "", kNeedsNoAction,
@@ -144,8 +147,7 @@ constexpr ConditionSpec kRows[] = {
      "Behind a tunnel, do nothing. Otherwise, check the members' client "
      "addresses."},
     {kOutOfReach, "out_of_reach", kNotice, 15, "", kNeedsNoAction,
-     "Reach a node of release 1.7 or later, or add these members to "
-     "`--endpoints`."},
+     "Add these members to `--endpoints`."},
     {kPastCut, "past_cut", kNotice, 15, "", kNeedsNoAction,
      "If the disk was short of space, free some. Otherwise, set `past_mib` "
      "above the limit in the node's diagnostic log, or lower `past_hours`."},

@@ -55,6 +55,7 @@ enum class Condition : uint8_t {
   kElection,
   kJoining,
   kVersionHeld,
+  kReleasesDiffer,
   kInvalidFrames,
   kNotQueried,
   kRelayed,

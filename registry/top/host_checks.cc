@@ -52,11 +52,8 @@ bool CallersGiveUp(const ClusterView& view, const top::Host& host) {
 }
 
 // A method may simply take long. That matters if calls suffer, or if its key is
-// so busy that they are about to. Release 1.6 does not report failing calls.
+// so busy that they are about to.
 bool MayHarmCallers(const ClusterView& view, const KeyView& one) {
-  const auto is_old = [](const NodeView& node) {
-    return node.member->status && node.report.uptime_micros() == 0;
-  };
   const auto is_of_type = [&](const FailureView& failure) {
     return failure.registry == one.host->type();
   };
@@ -64,8 +61,6 @@ bool MayHarmCallers(const ClusterView& view, const KeyView& one) {
                              one.key->calls_per_second();
   return DelaysWork(*one.key) || busy_micros >= kSaturatedMicrosPerSecond ||
          KeepsRefusing(one.host->report()) ||
-         one.host->report().uptime_micros() == 0 ||
-         std::ranges::any_of(view.nodes, is_old) ||
          std::ranges::any_of(view.failures, is_of_type) ||
          CallersGiveUp(view, *one.host);
 }
@@ -215,7 +210,6 @@ std::vector<const top::HostReport*> HostsOf(const ClusterView& view,
   return hosts;
 }
 
-// Release 1.6 names a main caller only for each key.
 std::string MainCallerOf(const std::vector<const top::HostReport*>& hosts) {
   std::map<std::string, uint64_t> rates;
   uint64_t total = 0;
@@ -224,8 +218,7 @@ std::string MainCallerOf(const std::vector<const top::HostReport*>& hosts) {
     total += Rate(load.calls_per_second());
   };
   for (const top::HostReport* host : hosts) {
-    if (host->uptime_micros() > 0 &&
-        (host->caller_session() == 0 || !host->caller().empty())) {
+    if (host->caller_session() == 0 || !host->caller().empty()) {
       add(*host);
     } else {
       std::ranges::for_each(host->keys(), add);

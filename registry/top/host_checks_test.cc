@@ -2,7 +2,6 @@
 
 #include "gtest/gtest.h"
 #include "registry/meters/call_source.h"
-#include "registry/meters/legacy_fields.h"
 #include "registry/top/summary_fixture.h"
 
 namespace raregistry::registry {
@@ -85,8 +84,6 @@ TEST_F(HostChecksTest, BriefRefusalsAreHealthy) {
 TEST_F(HostChecksTest, SlowJobsMatterOnlyIfWorkWaits) {
   top::KeyLoad* first = AddJob("j1");
   top::KeyLoad* second = AddJob("j2");
-  EXPECT_TRUE(Warnings().starts_with("slow_handler"));  // as in release 1.6
-  load->set_uptime_micros(1);
   Expect("");
   EXPECT_TRUE(JsonHas(R"("keys":[{"type":"carts","key":"a17")"));
   first->set_wait_micros(2'000'000);
@@ -102,14 +99,8 @@ TEST_F(HostChecksTest, ALongMethodMattersOnlyIfCallsSuffer) {
   const auto warns = [&] { return Warnings().starts_with("slow_handler"); };
   key->set_calls_per_second(0.2F);
   key->set_handler_micros(2'000'000);
-  load->set_uptime_micros(1);
-  EXPECT_TRUE(warns());  // with nodes of release 1.6
-  for (top::NodeReport& report : reports) report.set_uptime_micros(60'000'000);
   EXPECT_TRUE(Notices().starts_with("long_handler"));
   Expect("");
-  load->set_uptime_micros(0);
-  EXPECT_TRUE(warns());  // on a host of release 1.6
-  load->set_uptime_micros(1);
   key->set_calls_per_second(0.4F);
   EXPECT_TRUE(warns());
   key->set_calls_per_second(0.2F);
@@ -123,10 +114,9 @@ TEST_F(HostChecksTest, ALongMethodMattersOnlyIfCallsSuffer) {
 }
 
 TEST_F(HostChecksTest, AJobHangsIfMessagesWaitOrAfterFiveMinutes) {
-  load->set_uptime_micros(1);
   top::KeyLoad* job = AddJob("j1");
   job->set_hung_micros(299'000'000);
-  EXPECT_TRUE(Warnings().starts_with("hung_handler"));  // in a node of 1.6
+  EXPECT_TRUE(Warnings().starts_with("hung_handler"));  // The wait is unknown.
   job->set_message_wait_micros(1);
   Expect("");
   EXPECT_TRUE(JsonHas(R"("keys":[{"type":"carts","key":"a17")"));
@@ -149,22 +139,18 @@ TEST_F(HostChecksTest, ADeniedProgramDoesNotHideTheErrorOfOthers) {
 TEST_F(HostChecksTest, AHostsLoadIsThatOfItsMainCaller) {
   client->set_name(host->name());
   load->set_calls_per_second(40'000);
-  // A host of release 1.6 names only the callers of its keys.
-  EXPECT_TRUE(JsonHas("from shop@h4 to the host bank@h1, which sends 49000"));
-  load->set_uptime_micros(1);
   EXPECT_TRUE(JsonHas("from many callers to the host"));
   load->set_caller("cron@h5");
   EXPECT_TRUE(JsonHas("Most calls come from cron@h5 to the host"));
 }
 
-TEST_F(HostChecksTest, HostlessTypesAreReadableByBothReleases) {
+TEST_F(HostChecksTest, AHostlessTypeOfRelease18IsNoHost) {
   leader.add_hostless_types("blobs");
-  WriteLegacyFields(&leader);
-  EXPECT_EQ(leader.hosts().at(1).session(), 0U);
   const std::string warnings = Warnings();
   EXPECT_TRUE(warnings.starts_with("no_host"));
-  leader.clear_hostless_types();
+  leader.add_hosts()->set_type("blobs");
   Expect(warnings);
+  EXPECT_FALSE(JsonHas(R"("host":"","type":"blobs")"));
 }
 
 TEST_F(HostChecksTest, AHungServerIsNamedWithItsProgram) {

@@ -153,7 +153,7 @@ class NodeChecks {
         return absence.micros() < kRestartMicros;
       }
     }
-    // The status is newer than the report, and release 1.6 lists no absences.
+    // The status is newer than the report.
     const StatusReply& status = *view_.leading->member->status;
     return FindCounter(status, counters::kPeerReached, node.name) == 0U &&
            CounterValue(status, counters::kStalled, node.name) == 0;

@@ -169,6 +169,18 @@ TEST_F(NodeChecksTest, TopKnowsWhatStatusKnows) {
       JsonHas(R"(],"warnings_omitted":0,"notices":[{"kind":"version_held")"));
 }
 
+TEST_F(NodeChecksTest, AMembersOwnReleaseOutweighsWhatItsPeersRemember) {
+  StatusOf(0).release = StatusOf(1).release = "2.0.0";
+  StatusOf(0).peer_releases = {{{2, 1}, ""}, {{3, 1}, ""}};
+  EXPECT_EQ(Notices(),
+            "releases_differ: The members run different releases: 1.x on n3; "
+            "2.0.0 on n1, n2.");
+  StatusOf(2).release = "2.0.0";
+  EXPECT_EQ(Notices(), "");
+  members[2].status.reset();
+  EXPECT_TRUE(JsonHas(R"("age_us":null,"release":"1.x")"));
+}
+
 TEST_F(NodeChecksTest, AStalledVoterSaysThatItWaitsForMemory) {
   const auto names_memory = [this] {
     return SaidByStatus().at(0).text.find("memory") != std::string::npos;

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "registry/protocol/counters.h"
 #include "registry/text/members.h"
@@ -78,6 +79,7 @@ class StatusChecks {
     CheckClocks();
     CheckMessages();
     CheckVersion();
+    CheckReleases();
     CheckOmissions();
     CheckAgreement();
     return std::move(found_);
@@ -245,6 +247,17 @@ class StatusChecks {
     }
   }
 
+  void CheckReleases() {
+    std::map<std::string, std::string> nodes_of;
+    for (const auto& [node, release] : KnownReleases(answers_)) {
+      std::string& nodes = nodes_of[release];
+      absl::StrAppend(&nodes, nodes.empty() ? "" : ", ", ToString(node));
+    }
+    if (nodes_of.size() < 2) return;
+    Say(kReleasesDiffer, "the members run different releases: ",
+        absl::StrJoin(nodes_of, "; ", absl::PairFormatter(" on ")));
+  }
+
   // Members that the responding nodes list, but that were not asked.
   void CheckOmissions() {
     std::set<raft::NodeId> covered;
@@ -295,6 +308,19 @@ class StatusChecks {
 };
 
 }  // namespace
+
+std::map<raft::NodeId, std::string> KnownReleases(
+    const EndpointStatuses& answers) {
+  std::map<raft::NodeId, std::string> releases;
+  for (const EndpointStatus& answer : answers) {
+    if (answer.status == nullptr) continue;
+    releases[answer.status->node] = ReleaseText(answer.status->release);
+    for (const auto& [node, release] : answer.status->peer_releases) {
+      releases.try_emplace(node, ReleaseText(release));
+    }
+  }
+  return releases;
+}
 
 std::vector<TopWarning> CheckStatuses(const EndpointStatuses& answers) {
   return StatusChecks(answers).Run();

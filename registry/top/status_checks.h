@@ -4,6 +4,7 @@
 #define RAREGISTRY_REGISTRY_TOP_STATUS_CHECKS_H_
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -28,6 +29,9 @@ std::vector<TopWarning> CheckStatuses(const EndpointStatuses& answers);
 // Turns such a text into one escaped sentence.
 TopWarning AsSentence(TopWarning finding);
 
+// The release of each member, by its own status or else by a peer's.
+std::map<raft::NodeId, std::string> KnownReleases(
+    const EndpointStatuses& answers);
 std::set<raft::NodeId> VotersWithoutLeader(const EndpointStatuses& answers);
 // The voters that have stalled by any report, or that no leader reaches.
 // Stopping another voter could then cost the majority.

@@ -45,10 +45,11 @@ uint64_t UnlistedHosts(const ClusterView& view) {
 }
 
 void AddNodes(const ClusterView& view, TopSummary* summary) {
-  TopTable table{
-      "nodes",
-      {"node", "role", "state", "requests_per_second", "refused_per_second",
-       "sync_us", "commit_us", "round_trip_us", "failed_per_second", "age_us"}};
+  TopTable table{"nodes",
+                 {"node", "role", "state", "requests_per_second",
+                  "refused_per_second", "sync_us", "commit_us", "round_trip_us",
+                  "failed_per_second", "age_us", "release"}};
+  const auto releases = KnownReleases(view.statuses);
   if (auto spare = SpareVoters(view.statuses)) summary->spare_voters = *spare;
   uint64_t all_refused = 0;
   for (const NodeView& node : view.nodes) {
@@ -65,14 +66,15 @@ void AddNodes(const ClusterView& view, TopSummary* summary) {
       if (IsLearner(view.statuses, member->status->node)) role = "learner";
       state = has_report ? "ok" : "no data";
     }
-    table.rows.push_back({name, role, state, has_report ? requests : TopCell(),
-                          has_report ? refused : TopCell(),
-                          Measured(report.sync().mean_micros()), commit,
-                          Measured(link.round_trip_micros()),
-                          report.uptime_micros() > 0
-                              ? Rate(report.failed_per_second())
-                              : TopCell(),
-                          Measured(report.uptime_micros())});
+    const auto release = releases.find(member->member.node);
+    table.rows.push_back(
+        {name, role, state, has_report ? requests : TopCell(),
+         has_report ? refused : TopCell(),
+         Measured(report.sync().mean_micros()), commit,
+         Measured(link.round_trip_micros()),
+         has_report ? Rate(report.failed_per_second()) : TopCell(),
+         Measured(report.uptime_micros()),
+         release != releases.end() ? Text(release->second) : TopCell()});
     all_refused += refused;
     if (member->member.node == view.leader) summary->commit_us = commit;
   }
@@ -120,8 +122,8 @@ void AddRankings(const ClusterView& view, TopSummary* summary) {
         {Text(host->name()), Text(host->type()), ok ? "ok" : "no data",
          ok ? Rate(host->report().calls_per_second()) : TopCell(),
          ok ? Rate(host->report().refused_per_second()) : TopCell(),
-         uptime > 0 ? Rate(host->report().failed_per_second()) : TopCell(),
-         uptime > 0 ? uptime + host->age_micros() : TopCell()});
+         ok ? Rate(host->report().failed_per_second()) : TopCell(),
+         ok ? uptime + host->age_micros() : TopCell()});
   }
   TopTable keys{"keys",
                 {"type", "key", "method", "calls_per_second", "handler_us",
@@ -205,7 +207,7 @@ void WriteTop(const TopSummary& summary, JsonWriter* json) {
   write("commit_us", summary.commit_us);
   write("spare_voters", summary.spare_voters);
   WriteFindings("warnings", summary.warnings, json);
-  json->Key("warnings_omitted").Unsigned(0);  // Release 1.6 omitted some.
+  json->Key("warnings_omitted").Unsigned(0);  // a released field
   WriteFindings("notices", summary.notices, json);
   for (const TopTable& table : summary.tables) {
     json->Key(table.name).BeginArray();

@@ -53,6 +53,10 @@ class TopSummaryTest : public testing::Test {
   void SetTrip(int peer, uint64_t micros) {
     leader.mutable_peers(peer)->set_round_trip_micros(micros);
   }
+  void RefuseForLoad() {
+    leader.set_refused_per_second(70);
+    leader.add_failing()->set_cause(top::FailingRequests::OVERLOAD);
+  }
   TopSummary Summary() {
     for (size_t i = 0; i < members.size(); ++i) {
       if (members[i].status) {

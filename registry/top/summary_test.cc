@@ -82,7 +82,7 @@ TEST_F(TopSummaryTest, BinaryFlood) {
   leader.mutable_commit()->set_mean_micros(900'000);
   EXPECT_TRUE(
       Warnings().ends_with("49000 requests/s, and n1 takes 900ms per commit."));
-  leader.set_refused_per_second(70);
+  RefuseForLoad();
   Expect(
       "flood: The client scan@h6 of the account batch sends 49000 requests/s, "
       "and n1 refuses 70 requests/s.");
@@ -93,10 +93,11 @@ TEST_F(TopSummaryTest, BinaryFlood) {
 }
 
 TEST_F(TopSummaryTest, AHostIsNotBlamedForItsCallers) {
-  leader.set_refused_per_second(70);
+  RefuseForLoad();
   client->set_name(host->name());
   EXPECT_TRUE(Warnings().starts_with("flood: The client bank@h1"));
   load->set_calls_per_second(40'000);
+  load->set_caller("shop@h4");
   Expect(
       "overloaded: n1 refuses 70 requests/s because of its load or an "
       "account's quota. Most calls come from shop@h4 to the host bank@h1, "
@@ -104,7 +105,7 @@ TEST_F(TopSummaryTest, AHostIsNotBlamedForItsCallers) {
 }
 
 TEST_F(TopSummaryTest, HttpFloodThroughAnotherNode) {
-  leader.set_refused_per_second(70);
+  RefuseForLoad();
   client->set_indirect(true);
   top::ClientLoad* source = reports[1].add_clients();
   source->set_name("10.0.0.8");
@@ -146,7 +147,7 @@ TEST_F(TopSummaryTest, AFormerLeaderKnowsTheUsualRoundTrip) {
 }
 
 TEST_F(TopSummaryTest, NoHost) {
-  for (const size_t node : {1, 2}) reports[node].add_hosts()->set_type("blobs");
+  for (const size_t node : {1, 2}) reports[node].add_hostless_types("blobs");
   Expect(
       "no_host: Calls or messages wait for the type blobs, which has no live "
       "host.");

@@ -189,11 +189,9 @@ bool IsRefusalForLoad(const FailingRequests& row) {
          (row.cause() == FailingRequests::CONNECTIONS && row.http());
 }
 
-// A node of release 1.6 has no uptime, and does not tell how long it refuses.
 bool RefusesForLoad(const top::NodeReport& report) {
   return report.refused_per_second() >= 1 &&
-         (report.uptime_micros() == 0 ||
-          std::ranges::any_of(report.failing(), IsRefusalForLoad));
+         std::ranges::any_of(report.failing(), IsRefusalForLoad);
 }
 
 void CheckLoad(const ClusterView& view, const NodeView& node, Findings* found) {

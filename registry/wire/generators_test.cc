@@ -118,7 +118,8 @@ class Census {
       add("top", value.top), add("host_report", value.host_report);
       add("caller_report", value.caller_report), add("member", value.member);
     } else if constexpr (std::is_same_v<T, StatusReply>) {
-      add("top", value.top);
+      add("top", value.top), add("release", value.release);
+      add("peer_releases", value.peer_releases);
     } else if constexpr (std::is_same_v<T, HistoryPage>) {
       add("begin_unix_ms", value.begin_unix_ms);
     } else if constexpr (std::is_same_v<T, HistoryNote>) {

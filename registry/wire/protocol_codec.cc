@@ -271,6 +271,12 @@ void ToWire(const StatusReply& in, wire::ClientResponse* out) {
     counter->set_value(value);
   }
   if (!in.top.empty()) status->set_top(in.top);
+  if (!in.release.empty()) status->set_release(in.release);
+  for (const PeerRelease& peer : in.peer_releases) {
+    wire::PeerRelease* added = status->add_peer_releases();
+    ToWire(peer.node, added->mutable_node());
+    added->set_release(peer.release);
+  }
   if (in.fetched) ToWire(*in.fetched, status->mutable_fetched());
   if (in.recorder.has_value()) {
     ToWire(*in.recorder, status->mutable_recorder());
@@ -389,6 +395,12 @@ bool FromWire(wire::StatusReply* in, StatusReply* out) {
     if (!FromWire(held.node(), &added.node)) return false;
     added.versions = {raft::Version(held.understands()),
                       raft::Version(held.allows())};
+  }
+  out->release = in->release();
+  for (const wire::PeerRelease& peer : in->peer_releases()) {
+    PeerRelease& added = out->peer_releases.emplace_back();
+    if (!FromWire(peer.node(), &added.node)) return false;
+    added.release = peer.release();
   }
   for (wire::Counter& counter : *in->mutable_counters()) {
     out->counters.emplace_back(std::move(*counter.mutable_name()),

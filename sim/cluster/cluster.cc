@@ -16,8 +16,6 @@ namespace {
 
 using registry::Replica;
 
-// Shorter than what ships, so that a run sees what comes after.
-constexpr raft::Duration kFrameTimeout = raft::Millis(1000);
 constexpr int64_t kFirstBootSpreadUs = 50'000;
 
 }  // namespace
@@ -112,7 +110,8 @@ registry::ReplicaOptions Cluster::ReplicaOptionsOf(uint32_t node) const {
       .peer_queue_bytes_max = options_.bounds.peer_queue_bytes,
       .client_queue_bytes_max = options_.bounds.client_queue_bytes,
       .all_client_queues_bytes_max = options_.bounds.all_client_queues_bytes,
-      .frame_timeout = kFrameTimeout,
+      // Shorter than the default, so that a run sees what follows the timeout.
+      .frame_timeout = raft::Millis(1000),
       .memory = options_.bounds.memory * (node + 1)};
   if (options_.bounds.clients_max > 0 && node == 0 && nodes_[0]->boots == 1) {
     options.clients_max = options_.bounds.clients_max;
@@ -125,6 +124,7 @@ registry::ReplicaOptions Cluster::ReplicaOptionsOf(uint32_t node) const {
   }
   options.versions = nodes_[node]->versions;
   options.behavior = nodes_[node]->behavior;
+  options.release = ToString(options.behavior.release()) + ".0";
   options.founding_wait = founding_wait_;
   if (life_of_) options.life = life_of_(node);
   // An enrolling clone claims the address of its original.

@@ -110,8 +110,7 @@ bool CallService::HasFailed(const Call& call,
              std::ranges::all_of(hosts_->hosts(), [&call](const auto& one) {
                const HostTable::Host& host = one.second;
                return host.settings.type != call.registry ||
-                      (host.settings.durable &&
-                       host.library == raft::kNewestVersion);
+                      host.settings.durable;
              });
     default:
       return false;

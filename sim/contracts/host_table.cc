@@ -18,8 +18,7 @@ bool HostTable::OnStep(Process process, const registry::ActorsOptions& options,
     const bool tiny =
         std::min(options.batch_items, options.batch_bytes) < SIZE_MAX;
     hosts_[{process, added->host}] = {
-        process, *added, options.library,
-        tiny ? options.confirm_interval.value() : 0};
+        process, *added, tiny ? options.confirm_interval.value() : 0};
   } else if (const auto* seen = std::get_if<registry::HandlersSeen>(&event);
              seen != nullptr && hosts_.contains({process, seen->host})) {
     OnHandlersSeen(&hosts_.at({process, seen->host}), *seen, now);

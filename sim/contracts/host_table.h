@@ -24,7 +24,6 @@ class HostTable {
   struct Host {
     Process process = 0;
     registry::HostActors settings;
-    raft::Version library;
     // With tiny batches, each read may wait this long for its confirmation.
     int64_t read_delay_us = 0;
     bool accepts = false;

@@ -22,17 +22,13 @@ void MessageWaits::Examine(const registry::StateMachine& state,
       !calm_->Covers(calm_->now(), Calm::kClientsSettleUs)) {
     return;
   }
-  // An older host does not hand over the actors whose messages it cannot run.
-  std::map<std::string, bool> hands_over;
+  std::set<std::string> types;
   for (const auto& [id, host] : hosts_->hosts()) {
-    hands_over.try_emplace(host.settings.type, true).first->second &=
-        host.library >= registry::kSchedulingSince;
+    types.insert(host.settings.type);
   }
-  for (const auto& entry : hands_over) {
-    const std::string& type = entry.first;
+  for (const std::string& type : types) {
     const registry::Revision created = state.TypeOf(type);
-    if (!entry.second ||
-        state.mailboxes().CautionOf(created, time, state.version())) {
+    if (state.mailboxes().CautionOf(created, time, state.version())) {
       continue;
     }
     std::set<std::tuple<std::string, registry::ActorMessage::Kind, std::string>>

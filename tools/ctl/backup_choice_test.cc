@@ -11,68 +11,55 @@ using registry::Error;
 
 BackupCandidate Silent() { return {.endpoint = "silent:1"}; }
 
-BackupCandidate OldRelease() {
-  BackupCandidate old{.endpoint = "old:1", .has_read = true};
-  old.status.emplace().version = raft::Version(2);
-  return old;
-}
-
-// A node of a later release, in a cluster that is still being upgraded.
-BackupCandidate Upgraded() {
-  BackupCandidate upgraded = OldRelease();
-  upgraded.status.emplace().counters = {{"denied", 0}};
-  return upgraded;
+BackupCandidate Working() {
+  return {.endpoint = "working:1",
+          .status = registry::StatusReply{},
+          .has_read = true};
 }
 
 BackupCandidate Failed(Error error) {
-  BackupCandidate failed = Upgraded();
+  BackupCandidate failed = Working();
   failed.endpoint = "failed:1";
   failed.failure = {.error = error, .detail = "cause"};
   return failed;
 }
 
 TEST(BackupChoiceTest, ChoosesTheFirstNodeThatCanTakeABackup) {
-  const std::vector<BackupCandidate> all = {
-      OldRelease(), Failed(Error::kUnavailable), Upgraded(), Upgraded()};
-  EXPECT_EQ(ChooseBackupNode(all, false).candidate, 2u);
-}
-
-TEST(BackupChoiceTest, AHighClusterVersionNeedsNoCounter) {
-  BackupCandidate node = OldRelease();
-  node.status.emplace().version = raft::Version(3);
-  EXPECT_EQ(ChooseBackupNode({node}, false).candidate, 0u);
+  const std::vector<BackupCandidate> all = {Failed(Error::kUnavailable),
+                                            Working(), Working()};
+  EXPECT_EQ(ChooseBackupNode(all, false).candidate, 1u);
 }
 
 TEST(BackupChoiceTest, WaitsForAnEarlierNodeUntilItMayBeSkipped) {
-  BackupCandidate cut_off = Upgraded();
+  BackupCandidate cut_off = Working();
   cut_off.has_read = false;
   for (const BackupCandidate& first : {Silent(), cut_off}) {
-    const BackupChoice early = ChooseBackupNode({first, Upgraded()}, false);
+    const BackupChoice early = ChooseBackupNode({first, Working()}, false);
     EXPECT_FALSE(early.candidate.has_value() || early.failure.has_value());
-    EXPECT_EQ(ChooseBackupNode({first, Upgraded()}, true).candidate, 1u);
+    EXPECT_EQ(ChooseBackupNode({first, Working()}, true).candidate, 1u);
   }
 }
 
 TEST(BackupChoiceTest, DoesNotGiveUpWhileANodeMayStillRespond) {
-  const BackupChoice choice = ChooseBackupNode({OldRelease(), Silent()}, true);
+  const BackupChoice choice =
+      ChooseBackupNode({Failed(Error::kUnavailable), Silent()}, true);
   EXPECT_FALSE(choice.candidate.has_value() || choice.failure.has_value());
 }
 
 TEST(BackupChoiceTest, GivesTheReasonOfEachEndpoint) {
   const registry::Failure expected{
       .error = Error::kUnavailable,
-      .detail =
-          "old:1 runs a release before 1.2, which cannot take backups; "
-          "failed:1: cause"};
-  const BackupChoice choice =
-      ChooseBackupNode({OldRelease(), Failed(Error::kUnavailable)}, false);
+      .detail = "failed:1: cause; failed:1: cause"};
+  const BackupChoice choice = ChooseBackupNode(
+      {Failed(Error::kUnavailable), Failed(Error::kUnavailable)}, false);
   EXPECT_TRUE(choice.failure == expected);
 }
 
 TEST(BackupChoiceTest, ARefusalOutweighsOtherReasons) {
   const BackupCandidate denied = Failed(Error::kPermissionDenied);
   const BackupChoice choice = ChooseBackupNode(
-      {OldRelease(), denied, Failed(Error::kUnavailable)}, false);
+      {Failed(Error::kUnavailable), denied, Failed(Error::kUnavailable)},
+      false);
   EXPECT_TRUE(choice.failure == denied.failure);
 }
 

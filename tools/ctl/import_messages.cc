@@ -46,37 +46,10 @@ std::optional<int> Import::CheckMessages() {
   if (messages_.total() == 0) {
     return std::nullopt;
   }
-  if (const std::optional<int> code = CheckVersionForMessages()) {
-    return code;
-  }
   if (const auto problem = messages_.Check(mode_)) {
     return ctl_.Report(problem->error, problem->detail);
   }
   return std::nullopt;
-}
-
-// A new cluster begins with the first version, and advances within moments.
-std::optional<int> Import::CheckVersionForMessages() {
-  const raft::Time end = net::Now() + raft::Millis(1000);
-  while (true) {
-    const registry::CallResult result = Call(registry::StatusRequest{});
-    const auto* status = std::get_if<registry::StatusReply>(&result);
-    if (status == nullptr) {
-      return ctl_.Report(registry::ErrorOf(result), DetailOf(result));
-    }
-    if (status->version >= registry::ImportMessages::kSince) {
-      return std::nullopt;
-    }
-    if (net::Now() >= end) {
-      return ctl_.Report(
-          registry::Error::kUnavailable,
-          absl::StrCat("the file has messages, so the import ",
-                       std::string(registry::kNeedsVersion),
-                       registry::ImportMessages::kSince.value(),
-                       ", and this is ", status->version.value()));
-    }
-    loop_.Turn(net::Now() + raft::Millis(50));
-  }
 }
 
 // A message must not run against a state that differs from the exported state.

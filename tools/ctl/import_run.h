@@ -98,7 +98,6 @@ class Import {
   MessageImport::Cluster ClusterForMessages();
   void NoteMessage(const Line& line);
   std::optional<int> CheckMessages();
-  std::optional<int> CheckVersionForMessages();
   void StoreMessages();
 
   // import_output.cc

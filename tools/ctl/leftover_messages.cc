@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cstdio>
 #include <string>
-#include <variant>
 
 #include "absl/strings/str_cat.h"
 #include "tools/ctl/bulk_records.h"
@@ -14,12 +13,6 @@ namespace raregistry::tools::registryctl {
 void WarnOfLeftoverMessages(const Invocation& ctl,
                             const MessageSelection& actors) {
   ClusterMessages cluster(ctl);
-  // A node of an older release would leave ListMessages unanswered.
-  const auto result = cluster.reader()->Call(registry::StatusRequest{});
-  const auto* status = std::get_if<registry::StatusReply>(&result);
-  if (status == nullptr || status->version < registry::kMessagesSince) {
-    return;
-  }
   // One page is enough for a warning, even if there are a million messages.
   MessagePager pager(&cluster, &actors);
   while (pager.selected() == 0) {
@@ -43,16 +36,7 @@ void WarnOfLeftoverMessages(const Invocation& ctl,
 SweepResult DiscardLeftoverMessages(const Invocation& ctl,
                                     const MessageSelection& actors) {
   ClusterMessages cluster(ctl);
-  const auto result = cluster.reader()->Call(registry::StatusRequest{});
-  SweepResult sweep;
-  if (const auto* status = std::get_if<registry::StatusReply>(&result)) {
-    if (status->version >= registry::kMessagesSince) {
-      sweep = DiscardMessages(&cluster, actors);
-    }
-  } else {
-    sweep.error = registry::ErrorOf(result);
-    sweep.detail = DetailOf(result);
-  }
+  const SweepResult sweep = DiscardMessages(&cluster, actors);
   if (sweep.error != registry::Error::kOk) {
     std::fputs(
         "registryctl records: the deletion succeeded, but discarding the "

@@ -14,8 +14,7 @@ namespace raregistry::tools::registryctl {
 void WarnOfLeftoverMessages(const Invocation& ctl,
                             const MessageSelection& actors);
 
-// Succeeds below cluster version 5, where no messages exist. After an error, it
-// says on standard error that messages may remain.
+// After an error, it says on standard error that messages may remain.
 SweepResult DiscardLeftoverMessages(const Invocation& ctl,
                                     const MessageSelection& actors);
 

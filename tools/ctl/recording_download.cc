@@ -32,7 +32,8 @@ constexpr std::chrono::milliseconds kPiecePause{2};
 constexpr std::chrono::milliseconds kSavingPause{50};
 // A node ignores requests to save for a while after it has honored a request.
 constexpr raft::Duration kSaveIgnoredFor = raft::Millis(10'000);
-constexpr std::chrono::seconds kSaveRetryPause{2};
+constexpr char kReleaseTooOld[] =
+    "this node's release cannot send recordings; upgrade the node";
 constexpr std::chrono::milliseconds kCaptureRetryPause{500};
 constexpr uint64_t kDownloadSyncBytes = 2 << 20;
 
@@ -124,9 +125,7 @@ class MemberDownloader {
     const raft::Time until = net::Now() + options_.timeout;
     while (auto status = Call({.fetch = request})) {
       if (!status->fetched.has_value()) {
-        error_ =
-            "this node's release cannot send recordings; copy them from "
-            "traces/ in its data directory";
+        error_ = kReleaseTooOld;
         break;
       }
       if (!status->fetched->pending) {
@@ -146,15 +145,16 @@ class MemberDownloader {
 
   std::vector<std::string> List() { return Fetch({.open = true}).ids; }
 
-  // Returns the recorder's status once it is not saving.
-  registry::RecorderStatus AwaitRecorder(bool save) {
+  // Returns the recorder's status once it has saved the capture.
+  registry::RecorderStatus SaveCapture() {
+    bool save = true;
     const raft::Time until = net::Now() + options_.timeout;
     while (const auto status =
                Call({.save_recording = std::exchange(save, false)})) {
       if (!status->recorder.has_value()) {
         error_ =
-            "the node has no flight recorder: recorder_mib is 0, `record` is "
-            "set, or its release is too old";
+            "the node has no flight recorder: recorder_mib is 0, or `record` "
+            "is set";
         break;
       }
       if (!status->recorder->saving) return *status->recorder;
@@ -175,14 +175,15 @@ class MemberDownloader {
     bool explained = false;
     while (const auto status = Call({.fetch = live})) {
       if (!status->fetched.has_value() || status->fetched->pending) {
-        return SaveWithoutCapture();
+        error_ = kReleaseTooOld;
+        break;
       }
       error_ = status->fetched->error;
       if (!status->fetched->ids.empty()) {
         captured_at_ = net::Now();
         paused_ = status->recorder.has_value() && status->recorder->bytes == 0;
         const std::lock_guard turn(*saving);
-        const std::string error = AwaitRecorder(true).error;
+        const std::string error = SaveCapture().error;
         if (error_.empty()) error_ = error;
         return status->fetched->ids;
       }
@@ -197,27 +198,6 @@ class MemberDownloader {
                      node_.c_str());
       }
       std::this_thread::sleep_for(kCaptureRetryPause);
-    }
-    return {};
-  }
-
-  // Likewise for a node before release 1.6, which cannot wait for its turn.
-  std::vector<std::string> SaveWithoutCapture() {
-    const std::string previous = AwaitRecorder(false).file;
-    const raft::Time until = net::Now() + kSaveIgnoredFor;
-    while (error_.empty()) {
-      const bool last_try = net::Now() > until;
-      const registry::RecorderStatus recorder = AwaitRecorder(true);
-      if (!error_.empty()) break;
-      if (!recorder.error.empty()) {
-        error_ = registry::PlainDetail(registry::Error::kOk, recorder.error);
-      } else if (recorder.file != previous) {
-        return {std::filesystem::path(recorder.file).stem().string()};
-      } else if (last_try) {
-        error_ = "the node did not save a new recording; try --saved";
-      } else {
-        std::this_thread::sleep_for(kSaveRetryPause);
-      }
     }
     return {};
   }

@@ -155,14 +155,7 @@ int RunCall(Invocation* ctl) {
   if (watch) return WatchActor(*ctl, *policy, *method);
   const registry::MessageDone reply = CallServer(*ctl, *policy, method);
   if (reply.error != registry::Error::kOk) {
-    const int code = ReportCall(*ctl, reply, method.has_value());
-    // A node before release 1.7 does not tell these two cases apart.
-    if (reply.text == registry::kNoServer && !reply.call_denied) {
-      std::fprintf(stderr,
-                   "  the holder is not a server, or your account lacks the "
-                   "`call` permission\n");
-    }
-    return code;
+    return ReportCall(*ctl, reply, method.has_value());
   }
   PrintReply(*ctl, reply.text);
   return kDone;

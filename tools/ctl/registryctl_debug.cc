@@ -52,9 +52,7 @@ DumpResult ResultOf(const std::string& node, const Answer& answer) {
     dumped.recorder.error = "no answer";
   } else if (!answer.status()->recorder.has_value()) {
     dumped.recorder.error =
-        "it has no recorder: recorder_mib is 0, it writes a trace (record), or "
-        "it runs an "
-        "older release";
+        "it has no recorder: recorder_mib is 0, or it writes a trace (record)";
   } else {
     dumped.recorder = *answer.status()->recorder;
     if (dumped.recorder.saving) dumped.recorder.error = "not written in time";

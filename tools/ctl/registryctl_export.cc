@@ -114,7 +114,7 @@ class Export {
     if (ctl_.words() > 0 && !kinds_.contains(ctl_.word(0))) {
       return ctl_.Report(Error::kNotFound, "registry");
     }
-    code = with_messages_ ? PrepareMessages() : kDone;
+    code = with_messages_ ? RequireNoHosts(ctl_, &client_) : kDone;
     if (code != kDone) {
       return code;
     }
@@ -145,17 +145,6 @@ class Export {
   }
 
  private:
-  // A node of an older release would leave ListMessages unanswered.
-  int PrepareMessages() {
-    const registry::CallResult result = client_.Call(registry::StatusRequest{});
-    const auto* status = std::get_if<registry::StatusReply>(&result);
-    if (status == nullptr) {
-      return ctl_.Report(registry::ErrorOf(result), DetailOf(result));
-    }
-    with_messages_ = status->version >= registry::kMessagesSince;
-    return RequireNoHosts(ctl_, &client_);
-  }
-
   int FinishMessages() {
     const int code = RequireNoHosts(ctl_, &client_);
     if (code != kDone) {
@@ -172,14 +161,13 @@ class Export {
     return code;
   }
 
-  // A node of an older release would leave the newer reads unanswered.
   void WarnOfOmissions(const ReadReply& registries) {
     const registry::CallResult result = client_.Call(registry::StatusRequest{});
     const auto* status = std::get_if<registry::StatusReply>(&result);
     if (status == nullptr) {
       return;
     }
-    if (!with_records_ && status->version >= registry::ListRecords::kSince) {
+    if (!with_records_) {
       WarnOfRecords(ctl_, &client_, registries);
     }
     if (!with_messages_ && CounterValue(*status, counters::kMessages) > 0) {

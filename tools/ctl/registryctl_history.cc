@@ -105,10 +105,6 @@ int RunHistory(Invocation* ctl) {
                    ? registry::KeyRange::OfKey(ctl->word(1))
                    : registry::KeyRange::OfPrefix(prefix.value_or(""))};
   const registry::ReadReply reply = ReadHistory(*ctl, asked, limit);
-  if (LacksHistory(reply)) {
-    return ctl->Report(registry::Error::kInvalid,
-                       registry::kHistoryNeedsUpgrade);
-  }
   if (reply.error != registry::Error::kOk) return ctl->Report(reply);
   if (ctl->json()) {
     PrintJsonObject(registry::WriteHistoryFields, asked.registry, reply);

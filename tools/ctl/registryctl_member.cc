@@ -105,13 +105,9 @@ const MemberStatus* AddressHolder(const MemberChange& change,
 std::optional<registry::Failure> CheckAddressIsFree(net::BlockingClient* client,
                                                     const MemberChange& change,
                                                     const MemberStatus& added) {
-  registry::CallResult result = client->Call(registry::ChangeMembersRequest{});
-  if (auto* failure = std::get_if<registry::Failure>(&result)) {
-    // The change itself was not sent, so its outcome is known.
-    if (failure->error == registry::Error::kOutcomeUnknown) {
-      *failure = {.error = registry::Error::kUnavailable,
-                  .detail = "the leader did not send the list of members"};
-    }
+  const registry::CallResult result =
+      client->Call(registry::ChangeMembersRequest{});
+  if (const auto* failure = std::get_if<registry::Failure>(&result)) {
     return *failure;
   }
   const MemberStatus* holder =
@@ -253,7 +249,13 @@ int RunMember(Invocation* ctl) {
   }
   registry::CallResult result = client.Call(request, until - net::Now());
   if (wait && registry::ErrorOf(result) == registry::Error::kOk) {
-    result = AskUntilSettled(&client, until);
+    registry::CallResult settled = AskUntilSettled(&client, until);
+    // The change has begun, so a failed listing must not look like a refusal.
+    if (auto* failure = std::get_if<registry::Failure>(&settled);
+        failure != nullptr && !request.changes.empty()) {
+      failure->error = registry::Error::kOutcomeUnknown;
+    }
+    result = std::move(settled);
   }
   if (const auto* failure = std::get_if<registry::Failure>(&result)) {
     return ctl->Report(failure->error, failure->detail);

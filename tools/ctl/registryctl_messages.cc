@@ -74,11 +74,9 @@ std::string WhyNoHostDelivers(const registry::HostList& hosts) {
   if (hosts.empty()) {
     return "no program hosts this type";
   }
-  bool has_old = false;
   bool has_stuck = false;
   bool has_paused = false;
   for (const registry::ListedHost& host : hosts) {
-    has_old |= !host.durable.has_value();
     if (!host.marks.contains(registry::kMessagesMark)) {
       has_paused |= host.durable.value_or(false);
     } else {
@@ -95,9 +93,7 @@ std::string WhyNoHostDelivers(const registry::HostList& hosts) {
     return "the durable hosts of this type take no messages; check "
            "RAREGISTRY_TAKE_MESSAGES and HostOptions::take_messages";
   }
-  return has_old ? "hosts with library release 1.3 run no messages, and this "
-                   "type has no newer durable host"
-                 : "this type has only volatile hosts, which run no messages";
+  return "this type has only volatile hosts, which run no messages";
 }
 
 // One run of `registryctl messages`. Each step returns an exit code.
@@ -107,12 +103,6 @@ class MessagesCommand {
       : ctl_(ctl), selection_(std::move(selection)), cluster_(ctl) {}
 
   int Run(const std::string& subcommand) {
-    const int code =
-        CheckVersion(subcommand == "reschedule" ? registry::kSchedulingSince
-                                                : registry::kMessagesSince);
-    if (code != kDone) {
-      return code;
-    }
     if (subcommand == "discard") {
       return Finish("discarded", DiscardMessages(&cluster_, selection_));
     }
@@ -226,26 +216,6 @@ class MessagesCommand {
                                              : registry::kMessageGone);
   }
 
-  // A node of an older release would leave ListMessages unanswered.
-  int CheckVersion(raft::Version needed) {
-    const registry::CallResult result =
-        cluster_.reader()->Call(registry::StatusRequest{});
-    const auto* status = std::get_if<registry::StatusReply>(&result);
-    if (status == nullptr) {
-      return ctl_.Report(registry::ErrorOf(result), DetailOf(result));
-    }
-    // Every new cluster begins with the first version.
-    if (status->version >= needed || status->version == raft::kFirstVersion) {
-      return kDone;
-    }
-    return ctl_.Report(
-        Error::kUnavailable,
-        absl::StrCat(std::string(registry::kNeedsVersion), needed.value(),
-                     ", and this is ", status->version.value()));
-  }
-
-  // A leader with release 1.4 ignores `explain`. The other fields keep that
-  // leader from waiting, and from offering any actor.
   ReadReply AskForExplanation() {
     return cluster_.reader()->Read(
         registry::DueActors{.registry = selection_.type,

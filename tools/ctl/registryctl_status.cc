@@ -123,7 +123,7 @@ void PrintAsTable(const std::vector<Answer>& answers,
   const registry::EndpointStatuses statuses = StatusesOf(answers);
   std::vector<std::vector<std::string>> rows = {
       {"ENDPOINT", "NODE", "ROLE", "LEADER", "TERM", "COMMIT", "APPLIED",
-       "SESSIONS", "NAMES", "REFUSED", "DIGEST"}};
+       "SESSIONS", "NAMES", "REFUSED", "DIGEST", "RELEASE"}};
   for (const Answer& answer : answers) {
     const StatusReply* status = answer.status();
     if (status == nullptr) {
@@ -145,7 +145,8 @@ void PrintAsTable(const std::vector<Answer>& answers,
          std::to_string(status->sessions),
          std::to_string(status->registrations),
          std::to_string(FramesRefused(*status)),
-         registry::DigestText(*status).substr(0, 12)});
+         registry::DigestText(*status).substr(0, 12),
+         Shown(registry::ReleaseText(status->release))});
   }
   PrintTable(rows);
   for (const TopWarning& finding : findings) PrintFinding(finding);

@@ -54,7 +54,7 @@ tests:
       - {series: 'raregistry_memory_full{job="g", instance="n1"}', values: "1x200"}
       - {series: 'raregistry_records_full{job="g", instance="n1"}', values: "0x200"}
       - {series: 'raregistry_states_disputed{job="g", instance="n1"}', values: "1x200"}
-      - {series: 'raregistry_certificate_expiry_timestamp_seconds{job="h", instance="n1", file="tls.crt"}', values: "604800x200"}
+      - {series: 'raregistry_certificate_renewal_timestamp_seconds{job="h", instance="n1", file="tls.crt"}', values: "1x200"}
       # A list that is past its date stays in use.
       - {series: 'raregistry_certificate_expiry_timestamp_seconds{job="i", instance="n1", file="crl.pem"}', values: "1x200"}
       - {series: 'raregistry_config_current{job="j", instance="n1"}', values: "0x200"}

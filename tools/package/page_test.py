@@ -37,8 +37,8 @@ BUILD_AND_TEST = {
 VARYING = [
     (r"(?<![\d.])\d+:\d+\b", "PROCESS"),
     (r"\b(revision|token) \d+", r"\1 N"),
+    (r"\b[0-9a-f]{12}(?=  |$)", "DIGEST"),
     (r"(^|(?<=  ))\d+(?=  )", "N"),  # a numeric column
-    (r"\b[0-9a-f]{12}$", "DIGEST"),
     (r"\b(leader|follower) +n\d", "ROLE LEADER"),
     (r"peer=\S+", "peer=ADDRESS"),
     (r'(?<=value )"[^"]*"|\S+\[\d+\] on \S+', "HOLDER"),  # host name and pid

@@ -10,7 +10,7 @@ import { nameView } from "./name.js";
 import { namesView, registriesView } from "./names.js";
 import { recordsView } from "./records.js";
 import { sessionsView } from "./sessions.js";
-import { countWarnings, drawBusiest, drawFindings, drawWarnings, worstTone } from "./top.js";
+import { drawBusiest, drawFindings, worstTone } from "./top.js";
 
 const TYPING_PAUSE_MS = 200;
 const FRESHNESS_CHECK_MS = 500;
@@ -64,7 +64,7 @@ function stateBadge(stale) {
   if (!clusterPoll.value || !viewPoll.value) return badge("", "Loading");
   if (topPoll.stale) return badge("warn", "Live, warnings unknown");
   if (!topPoll.value) return badge("", "Loading");
-  const count = countWarnings(topPoll.value);
+  const count = topPoll.value.warnings.length;
   if (count === 0) return badge("good", "Live");
   return badge(worstTone(topPoll.value), `Live, ${count} ${count === 1 ? "warning" : "warnings"}`);
 }
@@ -86,7 +86,7 @@ function drawFreshness() {
 function drawTop() {
   const { value, denied } = topPoll;
   const overview = view === registriesView && !denied;
-  update(byId("warnings"), value && drawWarnings(value));
+  update(byId("warnings"), value && drawFindings(value.warnings));
   update(byId("notices"), value && drawFindings(value.notices));
   update(byId("charts"), overview && drawCharts());
   update(byId("busiest"), overview && value && drawBusiest(value));

@@ -23,10 +23,8 @@ function age(micros) {
   return `${number(Math.floor(seconds / size))} ${unit}`;
 }
 
-// Behind a load balancer, the response may come from release 1.6, which has no severities.
-const rank = ({ severity = "warning" }) => SEVERITIES.findIndex((one) => one.severity === severity);
+const rank = ({ severity }) => SEVERITIES.findIndex((one) => one.severity === severity);
 
-export const countWarnings = (top) => top.warnings.length + top.warnings_omitted;
 export const worstTone = (top) =>
   top.warnings.some((one) => one.severity === "critical") ? "bad" : "warn";
 
@@ -54,11 +52,6 @@ export function drawFindings(findings = []) {
   for (const one of findings) kinds.get(one.kind).push(one);
   return [...kinds.values()].sort(([a], [b]) => rank(a) - rank(b)).map(drawKind);
 }
-
-export const drawWarnings = ({ warnings, warnings_omitted: omitted }) => [
-  drawFindings(warnings),
-  omitted > 0 && note(`Further warnings: ${number(omitted)}.`),
-];
 
 const nodeRow = (node) => [
   node.node,

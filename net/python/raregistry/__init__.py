@@ -30,7 +30,7 @@ from raregistry._answers import (
 )
 from raregistry._client import Client, Held, Locked, Registry, Subscription
 
-__version__ = "1.8.0"  # a test compares it with tools/package/version.bzl
+__version__ = "2.0.0"  # a test compares it with tools/package/version.bzl
 
 __all__ = [
     "AlreadyRegistered",

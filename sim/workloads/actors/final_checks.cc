@@ -8,9 +8,9 @@
 namespace raregistry::sim {
 
 Finding FinalChecks::Poll() {
-  // A cluster that was never upgraded has no records.
+  // Durable actors do not run in a cluster that was never fully upgraded.
   if (programs_.empty() || next_ == Stage::kPassed ||
-      context_->world->state().version() < registry::SaveRecord::kSince) {
+      context_->world->state().version() < registry::kSchedulingSince) {
     return {};
   }
   std::string busy;

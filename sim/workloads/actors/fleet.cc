@@ -162,7 +162,7 @@ void Fleet::On(size_t program, const registry::ClusterRequest& request) {
   const auto* read = std::get_if<registry::ReadOperation>(&request.body);
   if (read == nullptr) {
     return respond(
-        1, registry::StatusReply{.version = registry::SaveRecord::kSince});
+        1, registry::StatusReply{.version = registry::kSchedulingSince});
   }
   auto reply = Read(*read);
   if (revoked_ && program < callers_) reply.hosts.clear();

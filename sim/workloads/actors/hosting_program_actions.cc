@@ -44,19 +44,11 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   actors.save_timeout = raft::Millis(draws->Between(150, 1'000));
   actors.slots = context_->options.slots();
   actors.patch_from_bytes = SIZE_MAX;
-  actors.library = registry::SaveRecord::kSince;
   if (context_->options.messages) {
-    actors.library = draws->Chance(200'000) ? registry::kMessagesSince
-                                            : raft::kNewestVersion;
     actors.patch_from_bytes = 16;
     // Otherwise the attempt would mostly end before the check has a result.
     if (draws->Chance(500'000)) client.attempt_timeout = raft::Millis(1'000);
     client = registry::WithLeaderCheck(client);
-  }
-  // Older hosts make no room for subscribers.
-  if (context_->options.full_hosts &&
-      process_ == context_->options.first_program) {
-    actors.library = raft::kNewestVersion;
   }
   const Distance& distance = world_->distance;
   distance.Adapt(&client);
@@ -68,8 +60,6 @@ registry::ProgramOptions HostingProgram::DrawOptions(Draws* draws) const {
   if (context_->options.subscriptions && client.seed % 3 == 0) {
     actors.host_crashes_max = 1;
   }
-  actors.lists_without_node =
-      context_->options.subscriptions && client.seed % 5 != 0;
   if (context_->options.batch_items > 0) {
     actors.batch_items = context_->options.batch_items;
   }

@@ -194,13 +194,19 @@ TEST_F(Isolation, ActorsLeaveAHostWhoseHandlersHang) {
   ExpectDoneWithin(1'500);
 }
 
-TEST_F(Isolation, ActorsAreTakenFromAHostThatKnowsNoMessages) {
-  hosts = {{.library = raft::Version(4)}, {}};
-  Play(13'000, [this](int ms) {
+TEST_F(Isolation, AnActorIsTakenFromAHostThatCannotHandItOver) {
+  hosts = {{.delivers = false}, {}};
+  std::string hung;
+  handle = [&](Handler* handler) {
+    if (handler->host != 0 || !hung.empty()) return;
+    handler->ms = 3'600'000;
+    hung = handler->key;
+  };
+  Play(14'000, [&](int ms) {
     if (ms < 200) Call(Key(ms));
-    if (ms >= 1'000 && ms < 1'200) SendAt(ms, Key(ms - 1'000));
+    if (ms == 1'000) SendAt(ms, hung);
   });
-  ExpectDoneWithin(11'000);
+  ExpectDoneWithin(12'000);
   ASSERT_FALSE(effects.empty());
   EXPECT_GT(effects.back().ms, 10'000);
 }
@@ -464,22 +470,6 @@ TEST_F(NoIdleRoom, BusyHostsHandTheirWaitingActorsOver) {
     if (ms >= 2'500 && ms < 2'800) SendAt(ms, Key(ms / kTickMs - 240));
   });
   ExpectDoneWithin(1'500);
-}
-
-TEST_F(NoIdleRoom, ABusyHostOfRelease14KeepsItsActorsForTenSeconds) {
-  hosts = {{.library = registry::kMessagesSince, .threads = 2},
-           {.threads = 40}};
-  handle = [](Handler* handler) {
-    if (handler->request == "long") handler->ms = 60'000;
-  };
-  Play(14'000, [this](int ms) {
-    if (ms < 400) Call(Key(ms / kTickMs));
-    if (ms >= 500 && ms < 600) Send({"t", Key(ms / kTickMs - 50), "", "long"});
-    if (ms >= 2'500 && ms < 2'800) SendAt(ms, Key(ms / kTickMs - 240));
-  });
-  ExpectDoneWithin(11'000);
-  ASSERT_FALSE(effects.empty());
-  EXPECT_GT(effects.back().ms, 12'000);
 }
 
 // Long jobs occupy all message threads of two hosts, and the third has room.

@@ -122,11 +122,6 @@ class MessageScript::Program : public SimulatedClient {
          .nonce = "scripted-program-" + std::to_string(process_) + "-" +
                   std::to_string(self_.turns().life())});
     const bool hosts = number_ < script_->hosts.size();
-    if (hosts) {
-      options.actors.library = script_->hosts[number_].library;
-      options.actors.lists_without_node =
-          script_->hosts[number_].lists_without_node;
-    }
     self_.Connect(options, [this](const registry::ProgramEffect& effect) {
       OnEffect(effect);
     });
@@ -143,10 +138,7 @@ class MessageScript::Program : public SimulatedClient {
           .reads = host.reads,
           .max_active = host.max_active,
           .methods = methods,
-          .delivery_threads =
-              host.delivers && host.library >= registry::kMessagesSince
-                  ? threads_ / 2
-                  : 0,
+          .delivery_threads = host.delivers ? threads_ / 2 : 0,
           .without_node = !EmbedsNode()});
     }
   }

@@ -22,12 +22,10 @@ class MessageScript {
   struct Host {
     std::vector<std::string> types = {"t"};
     bool delivers = true;
-    raft::Version library = raft::kNewestVersion;  // as in ActorsOptions
     uint64_t max_active = 100'000;
     size_t threads = kThreads;
     std::vector<std::string> methods = {"m"};
     std::vector<std::string> reads = {};  // further methods
-    bool lists_without_node = false;      // as in ActorsOptions
   };
   // One execution of a handler. The test sets the fields from `result` on.
   struct Handler {

@@ -22,7 +22,6 @@ Subscribers::Subscribers(HostingContext* context, registry::ProgramLink* link,
       link_(link),
       name_(options.client.nonce),
       lease_(options.client.session_ttl),
-      parks_polls_(options.actors.library >= registry::kSchedulingSince),
       crashes_max_(options.actors.host_crashes_max) {}
 
 // Replacing a subscription by one with another request is what a chat does.
@@ -80,7 +79,7 @@ void Subscribers::Observe(const registry::ProgramEvent& event,
       CheckPoll(*send);
     }
   }
-  if (parks_polls_) CheckHosting(event, effects);
+  CheckHosting(event, effects);
 }
 
 void Subscribers::OnEvent(const registry::ProgramEvent& event) {
@@ -96,7 +95,7 @@ void Subscribers::OnEvent(const registry::ProgramEvent& event) {
   } else if (const auto* call =
                  std::get_if<registry::ActorRequestReceived>(&event)) {
     const auto& poll = call->request.actor->poll;
-    if (!poll.has_value() || !parks_polls_) return;
+    if (!poll.has_value()) return;
     if (!call->request.actor->activate.empty()) return;
     held_[{call->ticket.connection, call->ticket.id}] = {
         std::stoull(call->request.text), poll->digest, call->request.process};
@@ -254,12 +253,6 @@ std::string Subscribers::WhyBehind() const {
     if (!subscriber.response.has_value() && MayWaitForVoter()) continue;
     const CallHistory::Target target =
         context_->history.TargetOf(subscriber.request);
-    // A host with library 1.4 notices a watched Write method only by saving.
-    // Until the cluster has messages, it refuses a save that sends one.
-    if (target.method == kAppend && context_->options.messages &&
-        context_->world->state().version() < registry::kMessagesSince) {
-      continue;
-    }
     const registry::Lookup holder{target.type, target.key};
     if (context_->options.full_hosts &&
         context_->world->state().Read(holder).registrations.empty()) {

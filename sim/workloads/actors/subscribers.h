@@ -72,7 +72,6 @@ class Subscribers {
   registry::ProgramLink* const link_;
   const std::string name_;
   const raft::Duration lease_;
-  const bool parks_polls_;
   const uint64_t crashes_max_;
   raft::Time now_;
   uint64_t last_id_ = 0;

@@ -211,16 +211,13 @@ TEST_F(WatchedRead, TheDefaultLimitCausesNoWait) {
   ExpectCurrent();
 }
 
-TEST_F(WatchedRead, OnlyHostsThatSayTheyHaveNoNodeAreTriedWithoutAVoter) {
+TEST_F(WatchedRead, HostsWithoutANodeAreTriedWithoutAVoter) {
   scenario.config.nodes = 3;
-  for (const bool says : {true, false}) {
-    SCOPED_TRACE(says);
-    LoseAFollower();
-    hosts.assign(3, {.reads = {"get"}, .lists_without_node = says});
-    Run(4'000, [this] { Kill(host_); });
-    EXPECT_EQ(HasWaitedForAVoter(), !says);
-    if (says) ExpectCurrent();
-  }
+  LoseAFollower();
+  hosts.assign(3, {.reads = {"get"}});
+  Run(4'000, [this] { Kill(host_); });
+  EXPECT_FALSE(HasWaitedForAVoter());
+  ExpectCurrent();
 }
 
 // An HTTP client subscribes again if its node has died with the host.

@@ -36,7 +36,7 @@ ClientSession::ClientSession(Client client, uint64_t number, raft::Time now)
   Draws draws = NextDraws();
   ttl_ = client_.http->actors->distance.Lease(
       raft::Millis(draws.Between(700, 2'000)));
-  uses_processes_ = draws.Chance(800'000);
+  uses_processes_ = draws.Chance(600'000);
   valid_until_ = now + ttl_;  // To open it.
   Renew();
 }
@@ -98,8 +98,6 @@ void ClientSession::OnRenewed(const HttpResponse* response, raft::Time sent) {
   }
   id_ = registry::SessionId(NumberField(response->body, "session"));
   valid_until_ = until;
-  uses_processes_ &= NumberField(response->body, "cluster_version") >=
-                     registry::ActFor::kGuardedSince.value();
   ++client_.counts->sessions;
   client_.counts->sessions_without_processes += !uses_processes_;
 }

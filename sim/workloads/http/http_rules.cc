@@ -91,8 +91,7 @@ std::optional<HttpRules::SessionEnd> HttpRules::EndOf(
 
 void HttpRules::OnRequest(HttpConnection connection,
                           const registry::HttpRequest& request,
-                          const registry::HttpTarget& target,
-                          raft::Version version) {
+                          const registry::HttpTarget& target) {
   if (records_.has_value() && target.path[1] == "records") {
     return records_->OnRequest(connection, request, target);
   }
@@ -116,8 +115,6 @@ void HttpRules::OnRequest(HttpConnection connection,
   if (known.parameters.contains("process")) {
     known.pid.local = LeadingNumber(known.parameters.at("process"));
   }
-  known.checks_kind =
-      known.pid.local != 0 || version >= registry::ActFor::kGuardedSince;
   if (request.method == "DELETE" && of_name) {
     for (const auto& [id, other] : requests_) {
       if (other.pid == known.pid && other.registry == known.registry &&
@@ -193,16 +190,9 @@ void HttpRules::CheckKind(const Request& request,
           ? registry::RegistryKind::kUnique
           : registry::RegistryKind::kDuplicate;
   if (response.status == 200) {
-    // Without the check in the state machine, only a registry that changed its
-    // kind during the request can pass.
     const registry::Revision token = RegistrationIn(response.body).revision;
-    const bool excused = !request.checks_kind &&
-                         history_.WasEver(request.registry, request.committed,
-                                          [&](const auto& version) {
-                                            return version.kind == wanted;
-                                          });
-    if (!excused) context_->violations->Judged("kind_is_true");
-    if (history_.At(request.registry, token).kind != wanted && !excused) {
+    context_->violations->Judged("kind_is_true");
+    if (history_.At(request.registry, token).kind != wanted) {
       Violate("kind_is_true", request.text + " succeeded in the other kind");
     }
   } else if (TextField(response.body, "error") == "kind_mismatch" &&

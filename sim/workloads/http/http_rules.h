@@ -49,10 +49,9 @@ class HttpRules {
                const std::optional<registry::Command>& command,
                const registry::CommandReply& reply);
   void OnRecovery();
-  // `version`: the cluster version that the node knows.
   void OnRequest(HttpConnection connection,
                  const registry::HttpRequest& request,
-                 const registry::HttpTarget& target, raft::Version version);
+                 const registry::HttpTarget& target);
   void OnResponse(HttpConnection connection,
                   const registry::HttpResponse& response);
 
@@ -75,7 +74,6 @@ class HttpRules {
     std::optional<int64_t> value;  // Only if no other request has had it.
     registry::Pid pid;             // With the session that was open at first.
     registry::Revision committed;  // When the request arrived.
-    bool checks_kind = false;      // In the state machine.
     std::set<int64_t> cancels;     // The values of waiting PUTs.
   };
 

@@ -50,9 +50,6 @@ void SimulatedFront::Boot() {
   options.backoff_max = raft::Millis(draws.Between(50, 300));
   options.seed = draws.Next();
   context_->distance.Adapt(&options);
-  // A front that never learns the version behaves as in an older cluster.
-  learns_version_ = draws.Chance(750'000);
-  version_ = raft::kFirstVersion;
   has_session_ = frozen_ = false;
   dispatcher_ = std::make_unique<registry::RequestDispatcher>(
       static_cast<registry::RequestEntropy*>(this), http_->lease_only);
@@ -116,8 +113,7 @@ void SimulatedFront::OnEvent(const SimEvent& event) {
 void SimulatedFront::RunTurn() {
   frozen_ = false;
   now_ = self_.now();
-  if (learns_version_) version_ = context_->state().version();
-  dispatcher_->SetClusterVersion(version_);
+  dispatcher_->SetClusterVersion(context_->state().version());
   self_->OnTime(now_);
   dispatcher_->OnTime(now_);
   std::erase_if(slow_readers_, [this](const auto& slow) {
@@ -151,7 +147,7 @@ void SimulatedFront::OnMessage(const HttpMessage& message) {
     served_[id].last_part = served_[id].renewed = now_;
     context_->ShowCall(process_, std::to_string(id.value()),
                        message.request.method + " " + message.request.target);
-    http_->rules.OnRequest(id, message.request, *target, version_);
+    http_->rules.OnRequest(id, message.request, *target);
     dispatcher_->OnRequest(id, message.request, *target, now_);
   } else if (message.kind == HttpMessage::Kind::kFin) {
     dispatcher_->OnHalfClose(id, now_);

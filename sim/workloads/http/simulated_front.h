@@ -91,8 +91,6 @@ class SimulatedFront : public FaultyClient, private registry::RequestEntropy {
   std::map<HttpConnection, raft::Time> slow_readers_;  // Until then.
   std::vector<HttpMessage> sent_;                      // In this turn.
   raft::Time now_;
-  raft::Version version_;
-  bool learns_version_ = true;
   bool has_session_ = false;
   bool frozen_ = false;  // From a pause until the next turn.
   bool rests_ = false;

@@ -5,6 +5,7 @@ fail.
 """
 
 import contextlib
+import json
 import pathlib
 import signal
 import subprocess
@@ -14,7 +15,7 @@ import unittest
 
 import skip
 import raregistry  # of the last release; see BUILD.bazel
-from cluster import TIMEOUT, Cluster, until
+from cluster import REGISTRYCTL, TIMEOUT, Cluster, until
 
 PROGRAM_NAME = "spiffe://example.org/orders"
 # As in the manual of release 1.2: the CA has no keyUsage, and the nodes share no URI.
@@ -123,8 +124,16 @@ class UpgradeTest(unittest.TestCase):
             until(lambda: caller.calls >= wanted)
             self.assertEqual(caller.failures, [])
 
+    def upgraded_as_seen_by(self, node):
+        flags = [f"--tls={self.tls}/client", "--output=json"]
+        flags.append(f"--endpoints={self.cluster.endpoints_of(node)}")
+        env = {"RAREGISTRY_SECRET": self.admin}
+        top = subprocess.check_output([REGISTRYCTL, "top", *flags], env=env)
+        rows = json.loads(top)["nodes"]
+        return {row["node"][1:] for row in rows if row["release"] != "1.x"}
+
     def test_no_call_fails(self):
-        cluster = self.cluster
+        cluster, upgraded = self.cluster, set()
         callers = {
             "secret": self.adder("secret", "client", self.secret),
             "certificate": self.adder("certificate", "program", ""),
@@ -142,6 +151,8 @@ class UpgradeTest(unittest.TestCase):
                 # Each new node leads once, the first two beside old ones.
                 cluster.transfer(node, secret=self.admin)
                 self.assert_calls_succeed(callers)
+                upgraded.add(node)
+                until(lambda: self.upgraded_as_seen_by(node) == upgraded)
         for key, caller in callers.items():
             print(f"{key}: {caller.calls} calls, {len(caller.failures)} failed")
             self.assertEqual(caller.failures, [])

@@ -158,7 +158,6 @@ class MessagesTest(HttpCase):
         self.assertIn("no program hosts", self.cluster.ctl("messages", "list", name))
         causes = {
             "a volatile": "volatile",
-            "b": "1.3",
             "c durable": "RAREGISTRY_TAKE_MESSAGES",
             "d durable messages stuck": "hang",
         }
@@ -193,9 +192,8 @@ class MessagesTest(HttpCase):
         other = Cluster(sys.argv[1], sys.argv[2], "cluster_version = 5\n", size=1)
         self.addCleanup(other.close)
         until(lambda: other.metrics("1").get("cluster_version") == 5)
-        self.assertIn("version 6", other.ctl("import", "-", text=file, code=3))
-        self.assertIn("version 6", other.ctl("messages", "reschedule", name, code=3))
-        self.assertNotIn(name, other.ctl("registries"))
+        refusal = other.ctl("import", "-", "--timeout=3s", text=file, code=3)
+        self.assertIn("version 6", refusal)
         other.end("1")
         other.configure("1")
         other.start("1")
@@ -308,7 +306,6 @@ class MessagesTest(HttpCase):
         status, refusal = old.ask("POST", "messages/t/k?method=m")
         self.assertEqual(status, 503)
         self.assertIn("version 5", refusal["detail"])
-        self.assertIn("version 5", old.ctl("messages", "list", "t", code=3))
         sent = old.ctl("send", "t", "k", "m", "--timeout=3s", code=3)
         self.assertIn("version 5", sent)
         self.assertEqual(old.ask("DELETE", "messages/t/k?id=1")[0], 503)

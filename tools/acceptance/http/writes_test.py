@@ -34,9 +34,7 @@ class WritesCase(HttpCase):
         self.assertEqual(self.refused(409, "conflict", *request)["detail"], "process")
 
 
-class EveryVersion:
-    """What holds at cluster versions 3 and 4."""
-
+class NamesTest(WritesCase):
     def test_a_session_tells_the_cluster_version(self):
         for node in "123":
             renewed = self.ok("PUT", f"sessions/{self.me}", node=node)
@@ -93,19 +91,6 @@ class EveryVersion:
         self.assertEqual(self.ok("GET", f"names/{registry}/free?count")["count"], 0)
         self.refused(404, "not_found", "GET", "names/missing/k?count")
 
-
-class Version3Test(EveryVersion, WritesCase):
-    CONFIGURATION = "cluster_version = 3\n"
-    VERSION = 3
-
-    def test_a_process_needs_version_4(self):
-        body = self.refused(503, "unavailable", "PUT", f"{self.mine}&process=1", "v")
-        self.assertIn("needs cluster version 4", body["detail"])
-        self.assertEqual(self.holders(), [])
-        self.ok("PUT", f"{self.mine}&process=0", "v")
-
-
-class Version4Test(EveryVersion, WritesCase):
     def test_processes_of_one_session_exclude_each_other(self):
         first = self.ok("PUT", f"{self.mine}&process=1", "v")["registration"]
         self.assertEqual(first["process"], 1)

@@ -1,4 +1,4 @@
-"""The machine and program of a holder. Below cluster version 4 both are empty."""
+"""The machine and program of a holder."""
 
 import json
 import os

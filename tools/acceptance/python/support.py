@@ -7,22 +7,14 @@ import unittest
 from typing import Any
 
 import raregistry
-from cluster import TIMEOUT, Cluster, until
+from cluster import TIMEOUT, Cluster
 from proxy import Filter, Proxy
 
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(raregistry.__file__)))
 
 
 def start_cluster(more: str = "") -> Cluster:
-    cluster = Cluster(os.environ["REGISTRYD"], os.environ["REGISTRYCTL"], more)
-    # A client of a new cluster would otherwise start below the final cluster version.
-    try:
-        for node in cluster.nodes:
-            until(lambda: cluster.get("/v1/status", node).get("version", 0) >= 6)
-    except BaseException:
-        cluster.close()
-        raise
-    return cluster
+    return Cluster(os.environ["REGISTRYD"], os.environ["REGISTRYCTL"], more)
 
 
 def endpoints_of(cluster: Cluster, first: str = "1") -> str:

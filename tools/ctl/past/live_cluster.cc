@@ -4,7 +4,6 @@
 #include <utility>
 #include <variant>
 
-#include "absl/strings/str_cat.h"
 #include "registry/undo/record_undo.h"
 #include "tools/ctl/bulk_records.h"
 
@@ -47,14 +46,6 @@ std::optional<int> LiveCluster::Identify(const Invocation& ctl,
   const registry::CallResult result = Call({registry::StatusRequest{}})[0];
   const auto* status = std::get_if<registry::StatusReply>(&result);
   if (status == nullptr) return ctl.Report(AsCommandReply(result));
-  constexpr raft::Version kNeeded = registry::ForceRelease::kSince;
-  // A node that has just started still reports the first version.
-  if (status->version < kNeeded && status->version != raft::kFirstVersion) {
-    return ctl.Report(
-        registry::Error::kUnavailable,
-        absl::StrCat(std::string(registry::kNeedsVersion), kNeeded.value(),
-                     ", and this is ", status->version.value()));
-  }
   header->cluster = status->cluster;
   header->founding = client.client().founding();
   return std::nullopt;

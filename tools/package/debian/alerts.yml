@@ -157,8 +157,7 @@ groups:
           summary: "{{ $labels.instance }} is more than 10,000 Raft log entries behind"
           action: "Give the node a faster network or disk, or reduce writes"
       - alert: RaregistryCertificateEnds
-        # Nodes before release 1.8 export only the expiry.
-        expr: min by (job, instance) (raregistry_certificate_renewal_timestamp_seconds or raregistry_certificate_expiry_timestamp_seconds{file!="crl.pem"} - 14 * 86400) < time()
+        expr: min by (job, instance) (raregistry_certificate_renewal_timestamp_seconds) < time()
         labels: {severity: warn}
         annotations:
           summary: "A certificate of {{ $labels.instance }} is due for renewal"
