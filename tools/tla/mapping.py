@@ -56,9 +56,11 @@ class Node:
     state: Json
     # For each write under way, the acknowledgment that a leader then gives itself.
     writes: dict[int, Optional[Json]] = dataclasses.field(default_factory=dict)
-    # The messages that this node made before it stepped down in the current turn.
+    # The messages of the current turn that `make_ahead` has produced.
     made: list[Json] = dataclasses.field(default_factory=list)
     has_unsent: bool = False
+    # The specification still has the vote requests with which this term began.
+    has_vote_requests: bool = False
 
     @property
     def leads(self) -> bool:
@@ -260,8 +262,11 @@ class Mapper:
         old, led = node.state, node.leads
         new = node.state = line.get("state", old)
         received = None if line.get("ignored") else line.get("receive")
+        if old["role"] == "candidate":
+            self.make_ahead(node, old["term"], only="VoteRequest")
         if led and (not node.leads or new["term"] != old["term"]):
-            self.step_down(node, old["term"])
+            self.make_ahead(node, old["term"])
+            self.emit("StepDownToFollower", node)
             led = False
         if new["term"] > old["term"]:
             self.begin_term(node, received)
@@ -289,21 +294,25 @@ class Mapper:
             # A message only outlasts its turn while it waits for a write.
             if node.has_unsent and not node.writes:
                 self.emit("DropUnsent", node)
-                node.has_unsent = False
+                node.has_unsent = node.has_vote_requests = False
 
-    def step_down(self, node: Node, term: int) -> None:
-        """A leader's messages leave when the turn ends, even if it was deposed."""
+    def make_ahead(self, node: Node, term: int, only: str = "") -> None:
+        """Produces the messages of this turn, or only those of one type.
+
+        They leave when the turn ends, even if the leader is deposed before then, or if
+        the candidate gets the vote that it asks for.
+        """
         for position in range(self.position, len(self.lines)):
             line = self.lines[position]
             if line.get("node") != node.name:
                 continue
             for message in line.get("send", []):
-                if message["term"] == term:
+                wanted = message["term"] == term and only in ("", message["type"])
+                if wanted and message not in node.made:
                     self.make(node, message)
                     node.made.append(message)
             if line["type"] != "step" or line.get("ends_turn"):
                 break
-        self.emit("StepDownToFollower", node)
 
     def begin_term(self, node: Node, received: Optional[Json]) -> None:
         if node.state["role"] in ("candidate", "leader"):
@@ -311,7 +320,7 @@ class Mapper:
             for voter in self.trace.voters:
                 if voter != node.name:
                     self.emit("RequestVote", node, j=voter)
-            node.has_unsent = True
+            node.has_unsent = node.has_vote_requests = True
         elif received:
             self.emit("UpdateTerm", node, j=received["from"], term=received["term"])
 
@@ -336,8 +345,15 @@ class Mapper:
         node.has_unsent |= copy["mtype"].endswith("Request")
 
     def make(self, node: Node, message: Json) -> None:
-        """Produces a leader's request. Other messages have been produced earlier."""
-        if message["type"] == "Heartbeat":
+        """Produces a leader's request, or a vote request that a candidate repeats.
+
+        Other messages have been produced earlier.
+        """
+        if message["type"] == "VoteRequest":
+            if not message.get("pre_vote") and not node.has_vote_requests:
+                self.emit("RequestVote", node, j=message["to"])
+                node.has_unsent = True
+        elif message["type"] == "Heartbeat":
             self.emit("Heartbeat", node, j=message["to"])
             node.has_unsent = True
         elif message["type"] == "AppendRequest":

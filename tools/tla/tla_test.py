@@ -152,6 +152,25 @@ class MappingTest(unittest.TestCase):
         self.assertEqual(names[:3], ["AppendEntries"] * 2 + ["StepDownToFollower"])
         self.assertEqual(names.count("AppendEntries"), 2)
 
+    def test_a_repeated_vote_request_is_produced_again(self):
+        def asks(message):
+            return message["type"] == "VoteRequest" and not message.get("pre_vote")
+
+        lines = read()
+        line = next(x for x in lines if any(map(asks, x.get("send", []))))
+        request = next(filter(asks, line["send"]))
+        later = {"type": "step", "node": line["node"], "step": line["step"] + 1}
+        lines[lines.index(line) + 1 :] = [later | {"ends_turn": True}]
+        # The vote arrives in the same turn, before the request leaves.
+        vote = {"type": "VoteReply", "granted": True, "term": request["term"]}
+        vote |= {"from": request["to"], "to": request["from"]}
+        lines += [later | {"receive": vote}, later | {"send": [request]}]
+        actions = mapping.map_steps(lines).actions
+        actions = [one for one in actions if not one["action"].startswith("Check")]
+        names = [one["action"] for one in actions[-4:]]
+        self.assertEqual(names, ["DropUnsent", "RequestVote", "Receive", "Transmit"])
+        self.assertEqual(actions[-3]["j"], request["to"])
+
     def test_an_append_loses_only_its_committed_entries(self):
         append = {"type": "AppendRequest", "prev_index": 4, "entries": [1, 2, 3]}
         self.assertEqual(
