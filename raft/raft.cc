@@ -9,13 +9,21 @@
 #include "raft/base/limits.h"
 
 namespace raregistry::raft {
+namespace {
+
+Log TakeLog(Restored* restored, const Limits& limits) {
+  if (restored->long_log.has_value()) return *std::move(restored->long_log);
+  return Log(std::exchange(restored->log, {}), restored->base, limits);
+}
+
+}  // namespace
 
 Raft::Raft(const Config& config, Restored restored, Time now)
     : config_(config),
       now_(now),
       term_(restored.term),
       vote_(restored.vote),
-      log_(std::move(restored.log), restored.base),
+      log_(TakeLog(&restored, config.limits)),
       snapshot_(restored.snapshot),
       vote_restored_(restored.vote.valid()),
       commit_(restored.snapshot.index),
@@ -33,7 +41,13 @@ Raft::Raft(const Config& config, Restored restored, Time now)
   CHECK_LE(config_.versions.allows, config_.versions.understands);
   ConfigureAt(snapshot_.index, restored.members);
   set_versions_ = {{snapshot_.index, restored.version}};
-  for (Index i = snapshot_.index + 1; i <= log_.last_index(); ++i) {
+  for (const Entry& entry : restored.log) {
+    if (entry.index <= snapshot_.index || entry.index > evicted()) continue;
+    Configure(entry);
+    NoteVersion(entry);
+  }
+  for (Index i = std::max(snapshot_.index, evicted()) + 1; i <= last_index();
+       ++i) {
     Configure(log_.at(i));
     NoteVersion(log_.at(i));
   }
@@ -71,6 +85,7 @@ Time Raft::NextDeadline() const {
 
 void Raft::On(const Tick& tick) {
   now_ = std::max(now_, tick.now);
+  Evict();
   log_.FreeCompacted(config_.limits.batch_entries);
   CommitTo(committable_);
   if (role_ == Role::kLeader) {
@@ -160,6 +175,8 @@ void Raft::On(const PeerClosed& closed) {
 void Raft::On(const Flush& flush) {
   StandIfDue();
   AnnounceRole();  // before what it sends
+  NoteUse(flush.use);
+  ReadBackToApply();
   SettleMembers();
   RaiseVersion();
   FlushReads();

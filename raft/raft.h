@@ -16,6 +16,7 @@
 #ifndef RAREGISTRY_RAFT_RAFT_H_
 #define RAREGISTRY_RAFT_RAFT_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -64,6 +65,9 @@ struct Restored {
   EntryId snapshot;
   std::optional<Membership> members;
   Version version = kFirstVersion;  // in force there
+  // Set if the log is too long for the memory. `log` then needs only the
+  // entries that are no commands.
+  std::optional<Log> long_log;
 };
 
 // Another member, as this node sees it.
@@ -126,12 +130,26 @@ class Raft {
   Index last_index() const { return log_.last_index(); }
   // The log begins behind it.
   EntryId base() const { return log_.base(); }
-  // The number of entries up to base() that later ticks will free.
+  // The entries between base() and this index are only on the disk.
+  Index evicted() const { return log_.evicted(); }
+  // The number of entries up to evicted() that later ticks will free.
   size_t compacted_in_memory() const { return log_.compacted_in_memory(); }
   // The newest snapshot that is durable here.
   EntryId snapshot() const { return snapshot_; }
-  // Requires base().index < index <= last_index(). Valid until the next Step.
+  // Requires evicted() < index <= last_index(). Valid until the next Step.
   const Entry& entry(Index index) const { return log_.at(index); }
+  // Like entry(), but also finds what was read back for applying. Null if the
+  // entry is not in memory.
+  const Entry* FindEntry(Index index) const {
+    if (index > log_.last_index()) return nullptr;
+    return FindFor(read_back_, index);
+  }
+  // An estimate of the EntryBytes in (after, through].
+  uint64_t BytesBetween(Index after, Index through) const {
+    return log_.sizes().Between(after, through);
+  }
+  // Whether a checkpoint would need an evicted entry.
+  bool NeedsEvictedEntries() const;
   // See Log.
   bool KnowsTermAt(Index index) const { return log_.KnowsTermAt(index); }
   Term TermAt(Index index) const { return log_.TermAt(index); }
@@ -181,6 +199,9 @@ class Raft {
   std::vector<NodeId> StalledMembers() const;
   // This leader is low on disk space, and a majority of the voters is not.
   bool HandsOverForSpace() const;
+  // Whether this node leads, and every majority that responds has a voter under
+  // one of these pressures.
+  bool QuorumIsUnder(Pressure pressures) const;
   // How much longer to wait for something that needs `count` syncs in a row.
   Duration TimeOfSyncs(int64_t count) const;
   // This leader's round trip to one of peers(), measured at least once a
@@ -196,7 +217,8 @@ class Raft {
     f(commit_);
     std::vector<Entry> open;
     if (!F::kReads) {
-      open = log_.Copy(commit_ + 1, log_.last_index() - commit_);
+      const Index after = std::max(commit_, log_.evicted());
+      open = log_.Copy(after + 1, log_.last_index() - after);
     }
     f(open);
     if constexpr (F::kReads) {
@@ -217,6 +239,7 @@ class Raft {
       undecided_until_, attempt_, campaigns_, campaign_, closed_hint_,
       leadership_, last_read_, asked_, forwarded_, health_, election_open_,
       election_resumed_);
+    if (f.layout() >= 3) f(use_);
   }
 
  private:
@@ -278,6 +301,7 @@ class Raft {
   void On(const SnapshotRead& read);
   void On(const SnapshotStored& stored);
   void On(const SnapshotReceived& received);
+  void On(const EntriesRead& read);
 
   // --- raft.cc: effects
   template <typename T>
@@ -343,10 +367,21 @@ class Raft {
   void TickLeader();
   void SendHeartbeat(Peer* peer);
   Index LastFor(const Peer& peer) const;
+  Index GoalOfLearners() const;
   void SendAppends(Peer* peer);
   void SendAppend(Peer* peer, bool with_entries);
   void TellCommit();
   void PlanCommitNotice();
+
+  // --- raft_cache.cc
+  const Entry* FindFor(const ReadBack& reader, Index index) const {
+    return index > log_.evicted() ? &log_.at(index) : reader.Find(index);
+  }
+  void Evict();
+  void ReadBackToApply();
+  void ReadBackToSend(Peer* peer);
+  void AskToRead(NodeId reader, Index after, Index through);
+  void OnReadFailed(ReadBack* reader, Index first);
 
   // --- raft_transfer.cc
   void Handle(NodeId from, const TimeoutNow& order);
@@ -366,6 +401,8 @@ class Raft {
   Time SyncOverdueAt() const;
   Heartbeat WithHealth(const Peer& to, Heartbeat heartbeat) const;
   HeartbeatReply ReplyTo(const Heartbeat& heartbeat);
+  HeartbeatReply HealthReport(Round round) const;
+  void NoteUse(const LogUse& use);
   bool IsHealthy(const Peer& peer) const;
 
   // --- raft_members.cc
@@ -405,6 +442,7 @@ class Raft {
   void RaiseVersion();
 
   // --- raft_snapshot.cc
+  void Compact(Index through);
   void NeedSnapshot(Peer* peer);
   void SendSnapshot(Peer* peer);
   void Handle(NodeId from, const SnapshotRequest& request);
@@ -460,6 +498,8 @@ class Raft {
   DiskWatch disk_;
   Health health_;
   Outbox outbox_;
+  LogUse use_;          // as of the last Flush
+  ReadBack read_back_;  // committed entries, for the owner to apply
 
   Role role_ = Role::kFollower;
   NodeId leader_;

@@ -252,6 +252,7 @@ void Raft::LoseLeadership() {
   leadership_.commit_notice_due = Time::Never();
   EndTransfer();
   leadership_.leaving = false;
+  for (Peer& peer : peers_) peer.follower.read_back = {};
   ResetElectionTimer();
 }
 

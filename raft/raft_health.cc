@@ -77,18 +77,35 @@ Heartbeat Raft::WithHealth(const Peer& to, Heartbeat heartbeat) const {
 // therefore stops with this node's disk, and when its responses are lost.
 HeartbeatReply Raft::ReplyTo(const Heartbeat& heartbeat) {
   if (tracks_health()) {
+    // A node that has paused applying still helps to commit.
+    const Index reached = (use_.pressure & kPaused) ? committable_ : commit_;
     const bool reached_goal =
         !heartbeat.unheard &&
-        std::min(heartbeat.commit, commit_) >= health_.lag.goal;
+        std::min(heartbeat.commit, reached) >= health_.lag.goal;
     health_.lag.OnHeartbeat(
         term_, std::max(heartbeat.commit, heartbeat.leader_commit),
         reached_goal, now_, LagLimit(config_) + TimeOfSyncs(4).value());
     health_.reported = heartbeat.stalled;
   }
+  return HealthReport(heartbeat.round);
+}
+
+HeartbeatReply Raft::HealthReport(Round round) const {
   return {.term = term_,
-          .round = heartbeat.round,
+          .round = round,
           .low_on_space = health_.low_until && now_ < *health_.low_until,
-          .stalled = stall() != Stall::kNone};
+          .stalled = stall() != Stall::kNone,
+          .pressure = use_.pressure};
+}
+
+// By the next heartbeat, large writes could have used up the room that is left.
+// A reply without a round confirms no read.
+void Raft::NoteUse(const LogUse& use) {
+  const bool became_short = (use.pressure & ~use_.pressure & kShortOfRoom) != 0;
+  use_ = use;
+  if (became_short && role_ == Role::kFollower && leader_.valid()) {
+    QueueSend(leader_, HealthReport(Round(0)));
+  }
 }
 
 // Earlier releases do not report their health, so they never qualify.

@@ -190,6 +190,19 @@ Time Raft::QuorumHeardAt() const {
       now_, [](const Follower& follower) { return follower.heard_at; });
 }
 
+bool Raft::QuorumIsUnder(Pressure pressures) const {
+  if (role_ != Role::kLeader) return false;
+  const bool own = (use_.pressure & pressures) != 0;
+  const auto suffers = [&](const Peer& peer) {
+    return (peer.follower.pressure & pressures) != 0 &&
+           peer.after == Standing::kVoter && Answers(peer.follower);
+  };
+  return (own || std::ranges::any_of(peers_, suffers)) &&
+         !ReachedByQuorum(!own, [&](const Follower& follower) {
+           return Answers(follower) && (follower.pressure & pressures) == 0;
+         });
+}
+
 bool Raft::SoleVoter() const {
   return votes_after_ && !joint_ &&
          members().Count(Half::kAfter, Standing::kVoter) == 1;
@@ -319,7 +332,7 @@ void Raft::PromoteLearners() {
 bool Raft::KeepsUp(const Follower& learner) const {
   const Progress& progress = learner.progress;
   return Answers(learner) && progress.state() == Progress::State::kReplicate &&
-         (progress.match() == log_.last_index() ||
+         (progress.match() >= GoalOfLearners() ||
           (learner.catch_up.done &&
            now_ < learner.catch_up.since + config_.election + TimeOfSyncs(4)));
 }

@@ -1,6 +1,7 @@
 // Replication: the leader brings every log to its own, and counts.
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "raft/base/check.h"
 #include "raft/base/limits.h"
@@ -213,7 +214,7 @@ void Raft::PeerHas(Peer* peer, Index match) {
     NeedSnapshot(peer);
   }
   if (peer->after == Standing::kLearner) {
-    peer->follower.catch_up.Reached(progress.match(), log_.last_index(), now_,
+    peer->follower.catch_up.Reached(progress.match(), GoalOfLearners(), now_,
                                     config_.election + TimeOfSyncs(4).value());
   }
   if (!news) return;
@@ -235,6 +236,7 @@ void Raft::Handle(NodeId from, const HeartbeatReply& reply) {
   }
   peer->follower.has_space = !reply.low_on_space;
   peer->follower.stalled = reply.stalled;
+  peer->follower.pressure = reply.pressure;
 }
 
 void Raft::AdvanceCommit() {
@@ -306,7 +308,7 @@ void Raft::TickLeader() {
       SendHeartbeat(&peer);
       Progress& progress = peer.follower.progress;
       progress.AskAgain();
-      // A follower that withholds its acknowledgments to save memory has a
+      // A follower of release 1.8 that withholds its acknowledgments has a
       // reserve for a membership change, but must first get to see the change.
       if (behavior().limits_log_memory() && Answers(peer.follower) &&
           progress.next() > commit_ && progress.next() <= members_index()) {
@@ -373,13 +375,20 @@ Index Raft::LastFor(const Peer& peer) const {
   return learns ? commit_ : log_.last_index();
 }
 
+// A learner cannot reach the end of the log while a write waits there.
+Index Raft::GoalOfLearners() const {
+  return behavior().measures_learners_by_commit() ? commit_ : last_index();
+}
+
 void Raft::SendAppends(Peer* peer) {
   const Index last = LastFor(*peer);
   Progress& progress = peer->follower.progress;
   if (peer->follower.needs_snapshot()) SendSnapshot(peer);
-  while (progress.may_carry() && progress.next() <= last) {
+  while (progress.may_carry() && progress.next() <= last &&
+         FindFor(peer->follower.read_back, progress.next()) != nullptr) {
     SendAppend(peer, /*with_entries=*/true);
   }
+  ReadBackToSend(peer);
   if (progress.must_ask()) {
     if (progress.waiting()) EmitProbe(ProbeId::kAskedAgain);
     SendAppend(peer, /*with_entries=*/false);
@@ -398,10 +407,17 @@ void Raft::SendAppend(Peer* peer, bool with_entries) {
     const size_t available = std::min<size_t>(LastFor(*peer) - first + 1,
                                               config_.limits.append_entries);
     for (; count < available; ++count) {
-      const size_t more = EntryBytes(log_.at(first + count));
+      const Entry* entry = FindFor(follower.read_back, first + count);
+      if (entry == nullptr) break;
+      const size_t more = EntryBytes(*entry);
       if (count > 0 && bytes + more > config_.limits.append_bytes) break;
       bytes += more;
     }
+  }
+  std::vector<Entry> entries;
+  entries.reserve(count);
+  for (size_t i = 0; i < count; ++i) {
+    entries.push_back(*FindFor(follower.read_back, first + i));
   }
   const Index prev = first - 1;
   const Index last = prev + count;
@@ -413,7 +429,7 @@ void Raft::SendAppend(Peer* peer, bool with_entries) {
                                     .prev_term = log_.TermAt(prev),
                                     .commit = commit_,
                                     .round = leadership_.newest_round,
-                                    .entries = log_.Copy(first, count)});
+                                    .entries = std::move(entries)});
 }
 
 }  // namespace raregistry::raft

@@ -15,8 +15,13 @@ void Raft::On(const SnapshotTaken& taken) {
   if (taken.snapshot.index <= snapshot_.index) return;
   CHECK(log_.Holds(taken.snapshot.index, taken.snapshot.term));
   snapshot_ = taken.snapshot;
+  Compact(taken.forget);
+  Evict();
+}
+
+void Raft::Compact(Index through) {
   const Index base = log_.base().index;
-  log_.Compact(taken.forget);
+  log_.Compact(through);
   if (log_.base().index > base) EmitProbe(ProbeId::kLogForgotten);
   if (role_ != Role::kLeader) return;
   for (Peer& peer : peers_) {
@@ -117,15 +122,18 @@ void Raft::Handle(NodeId from, const SnapshotRequest& request) {
     EmitProbe(ProbeId::kSnapshotInLog);
     CommitTo(last.index);
   }
-  if (last.index <= commit_) {
+  // The commit index stands still while applying is paused.
+  const Index held = behavior().reads_log_back() ? committable_ : commit_;
+  if (last.index <= held) {
+    const Index match = std::max(commit_, last.index);
     QueueSend(from,
               SnapshotReply{.term = term_,
                             .snapshot = last,
                             .at = request.at,
                             .installed = true,
-                            .match = commit_,
+                            .match = match,
                             .pass = request.pass},
-              log_.DurableWith(commit_, issued_ + 1));
+              log_.DurableWith(match, issued_ + 1));
     return;
   }
   Emit(StoreSnapshot{from, request});
@@ -164,6 +172,7 @@ void Raft::Install(const SnapshotReceived& received) {
   // A leader has every committed entry (Leader Completeness).
   CHECK(role_ != Role::kLeader);
   log_.Reset(snapshot);
+  read_back_.piece = nullptr;
   commit_ = committable_ = snapshot.index;
   const std::vector<Configured> before = std::move(configured_);
   ConfigureAt(snapshot.index, DecodeMembership(received.configuration.view()));

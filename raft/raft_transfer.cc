@@ -1,7 +1,7 @@
 // Transfer of leadership (thesis 3.10): the leader brings the target's log to
 // its own, and asks it to campaign.
 #include <algorithm>
-#include <utility>
+#include <tuple>
 
 #include "raft/base/check.h"
 #include "raft/raft.h"
@@ -38,10 +38,12 @@ void Raft::BeginTransfer(NodeId to) {
 
 // Of those that were heard within an election timeout, and that the log can
 // catch up, the one that needs the least; of equals the first. Healthy voters
-// come before all others.
+// come before all others, and then those that would serve at once.
 NodeId Raft::BestTarget() const {
   const auto rank = [this](const Peer& peer) {
-    return std::pair(IsHealthy(peer), peer.follower.progress.match());
+    const bool applies =
+        (peer.follower.pressure & (kPaused | kLongBacklog)) == 0;
+    return std::tuple(IsHealthy(peer), applies, peer.follower.progress.match());
   };
   const Peer* best = nullptr;
   for (const Peer& peer : peers_) {
@@ -108,9 +110,14 @@ void Raft::HandOverIfLowOnSpace() {
 //   clients would wait 400 ms for n3; n2 leads after some milliseconds
 void Raft::HandOverIfBehind(const Peer& peer, Index applied) {
   if (!behavior().hands_over_when_behind()) return;
-  if (applied <= commit_ || applied - commit_ <= config_.limits.apply_lag) {
-    return;
-  }
+  if (applied <= commit_) return;
+  // Applying so many bytes takes about as long as a transfer on a slow disk.
+  constexpr uint64_t kApplyLagBytes = 32 << 20;
+  const bool many_bytes =
+      behavior().reads_log_back() &&
+      BytesBetween(commit_, applied) >
+          std::min(kApplyLagBytes, config_.limits.cache_bytes);
+  if (!many_bytes && applied - commit_ <= config_.limits.apply_lag) return;
   if (peer.after != Standing::kVoter || transferring() || leadership_.leaving) {
     return;
   }

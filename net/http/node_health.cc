@@ -453,6 +453,7 @@ registry::HttpResponse NodeHealth::Metrics(raft::Time now) const {
     out.Add(counters::kRequestsQueued, status);
     out.Add(counters::kRequestsShed, status);
     out.Add(counters::kSnapshotsAbandoned, status);
+    out.Add(counters::kLogReads, status);
     out.Add(counters::kWaitsForMemory, status);
     out.Add(counters::kWatchesRefused, status);
     out.Add("raregistry_leader_changes_total", "counter", leader_changes_);

@@ -85,6 +85,7 @@ void ClusterLogger::Look(registry::Replica* replica,
   LookAtConnections(*replica, now);
   LookAtConnectionMemory(now);
   LookAtLogMemory(replica->node(), now);
+  LookAtLog(*replica, now);
   LookAtCatchUps(replica->node());
   LookAtNode(replica->node());
   LookAtLoad(replica->node(), begun, now);
@@ -154,9 +155,34 @@ void ClusterLogger::LookAtLogMemory(const registry::Node& node,
   if (memory_wait_us_ == kLastingUs &&
       IsWarningDue(now, &tell_log_memory_at_)) {
     options_->log.Warn(
-        "delaying acknowledgments to stay within the memory limit, because "
-        "this node's snapshots fail or cannot keep up with the writes; give it "
-        "more disk space, CPU time or memory, or a faster disk");
+        "sending readers to the leader, because this node's snapshot cannot "
+        "keep up with the writes. It still stores every write, and applies "
+        "them later; give it more CPU time or memory, or a faster disk");
+  }
+}
+
+void ClusterLogger::LookAtLog(const registry::Replica& replica,
+                              raft::Time now) {
+  const registry::Node& node = replica.node();
+  if (std::exchange(reads_failed_, replica.disk().reads_failed()) !=
+          replica.disk().reads_failed() &&
+      IsWarningDue(now, &tell_read_error_at_)) {
+    options_->log.Warn("the Raft log could not be read: ",
+                       replica.disk().read_error(), "; check the disk");
+  }
+  if (node.room() == registry::Room::kEnough &&
+      node.raft().QuorumIsUnder(raft::kShortOfRoom) &&
+      IsWarningDue(now, &tell_space_at_)) {
+    options_->log.Warn(
+        "refusing writes that add data, because no majority of the voters has "
+        "disk space for its Raft log and snapshots; see `registryctl status`");
+  }
+  if (now >= tell_long_log_at_ &&
+      node.raft().QuorumIsUnder(raft::kLongLog | raft::kLongBacklog) &&
+      IsWarningDue(now, &tell_long_log_at_)) {
+    options_->log.Warn(
+        "slowing large writes, because too many voters cannot apply or "
+        "snapshot them fast enough; give them more CPU time or faster disks");
   }
 }
 
@@ -282,7 +308,7 @@ void ClusterLogger::LookAtCatchUps(const registry::Node& node) {
         "entries exceeds the ",
         node.limits().catch_up_bytes >> 20,
         " MiB that this node keeps for it; give that member a faster network "
-        "or disk, reduce writes, or give this node more memory");
+        "or disk, or reduce writes");
   }
 }
 

@@ -57,6 +57,7 @@ class ClusterLogger {
   void LookAtConnections(const registry::Replica& replica, raft::Time now);
   void LookAtConnectionMemory(raft::Time now);
   void LookAtLogMemory(const registry::Node& node, raft::Time now);
+  void LookAtLog(const registry::Replica& replica, raft::Time now);
   void LookAtCatchUps(const registry::Node& node);
   void LookAtLoad(const registry::Node& node, raft::Time begun, raft::Time now);
   std::string HostOf(registry::ConnectionId connection) const;
@@ -90,11 +91,14 @@ class ClusterLogger {
   raft::Time tell_watches_at_;
   raft::Time tell_http_memory_at_;
   raft::Time tell_log_memory_at_;
+  raft::Time tell_long_log_at_;
+  raft::Time tell_read_error_at_;
   raft::Time memory_seen_at_;
   bool waited_for_memory_ = false;
   int64_t memory_wait_us_ = 0;  // Waits add to it, and other times subtract.
   raft::Time count_connections_at_;
   LongTurns long_turns_;
+  uint64_t reads_failed_ = 0;
   uint64_t watches_refused_ = 0;
   uint64_t snapshots_abandoned_ = 0;
   uint64_t catch_ups_abandoned_ = 0;

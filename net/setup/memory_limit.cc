@@ -46,7 +46,7 @@ uint64_t LimitOfGroups(const std::string& top, std::string path,
   return limit;
 }
 
-// All buffers of a leader, except the Raft log for a slow follower.
+// All buffers of a leader.
 uint64_t BufferBytes(const registry::ReplicaOptions& options,
                      uint64_t followers) {
   const registry::Limits& limits = options.limits;
@@ -80,9 +80,6 @@ void DivideSpareMemory(uint64_t spare, registry::ReplicaOptions* options) {
   // A full window must fit into the queue, or its end would be dropped.
   lower(&options->raft_limits.inflight_bytes, options->peer_queue_bytes_max / 2,
         kMib);
-  const uint64_t rest =
-      spare - std::min(spare, BufferBytes(*options, /*followers=*/4));
-  lower(&options->limits.catch_up_bytes, std::min(spare / 4, rest), kMib);
 }
 
 }  // namespace
@@ -126,11 +123,16 @@ uint64_t TakeMemoryLimit(uint64_t limit, uint64_t feature_bytes,
   // while the node loads a snapshot of the leader, and is spare until then.
   const uint64_t half = (limit - std::min(limit, taken)) / 2;
   DivideSpareMemory(half - std::min(half, feature_bytes), options);
+  // A follower that keeps up must not evict entries before it applies them. It
+  // has no other use for a leader's buffers.
+  raft::Limits& raft = options->raft_limits;
+  raft.cache_bytes = std::min(
+      raft.cache_bytes, std::max(kLogShare * *snapshot,
+                                 raft.uncommitted_bytes + raft.inflight_bytes));
   const uint64_t followers =
       std::clamp<size_t>(options->members.size(), 1, 5) - 1;
-  const uint64_t needed = taken + half + feature_bytes +
-                          options->limits.catch_up_bytes +
-                          BufferBytes(*options, followers);
+  const uint64_t needed =
+      taken + half + feature_bytes + BufferBytes(*options, followers);
   // Some buffers have more than their shares, and the history pays for that.
   uint64_t* const history = &options->limits.history_bytes;
   const uint64_t excess = needed - std::min(needed, limit);

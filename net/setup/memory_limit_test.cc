@@ -71,7 +71,7 @@ TEST(TakeMemoryLimit, LittleBringsSnapshotsSooner) {
 TEST(TakeMemoryLimit, ReportsWhatDoesNotFit) {
   registry::ReplicaOptions options;
   // The buffers' half has 48 MiB, and their minimums add up to 17 MiB.
-  EXPECT_EQ(TakeMemoryLimit(128 * kMib, 64 * kMib, &options), 33 * kMib);
+  EXPECT_EQ(TakeMemoryLimit(128 * kMib, 64 * kMib, &options), 32 * kMib);
   EXPECT_EQ(options.memory, 96 * kMib / 6 * 5);
 }
 
@@ -104,7 +104,7 @@ TEST(TakeMemoryLimit, AllBoundsTogetherFitBesideAFullState) {
     const uint64_t state = options.memory / 2 / 5 * 6;
     EXPECT_LE(
         process_and_log + state + kFeatures + limits.history_bytes +
-            limits.catch_up_bytes + limits.snapshot_copy_bytes +
+            limits.snapshot_copy_bytes +
             (2 + registry::kWatchBytesPerRequestByte) * limits.request_bytes +
             options.raft_limits.uncommitted_bytes +
             options.all_client_queues_bytes_max +

@@ -142,11 +142,13 @@ class Behavior {
   bool repeats_vote_requests() const { return release_ >= Release::k1_8; }
   // An offer to a host that runs no messages counts as advice to hand over.
   bool urges_hosts_without_threads() const { return release_ >= Release::k1_8; }
-  // Every node limits the memory of its Raft log. For that, a follower
-  // withholds acknowledgments, and a leader delays all commands and hands over.
-  // A leader also sends a membership change past a full window, and marks no
-  // session while its commit index stands still.
+  // A node with a memory limit takes a snapshot when its Raft log is long, and
+  // a leader then hands over. A leader also sends a membership change past a
+  // full window, and marks no session while its commit index stands still.
   bool limits_log_memory() const { return release_ >= Release::k1_8; }
+  // Only in this release, a follower with a long Raft log withholds
+  // acknowledgments, and a leader with a long Raft log delays all commands.
+  bool withholds_acknowledgments() const { return release_ == Release::k1_8; }
   // The upkeep of an HTTP front end's own session is no anonymous request.
   bool counts_only_clients() const { return release_ >= Release::k1_8; }
   // An explanation names the other type at which a type's messages wait.
@@ -159,6 +161,14 @@ class Behavior {
 
   // A node's hello to a peer names its release.
   bool states_release() const { return release_ >= Release::k2_0; }
+  // A node evicts durable entries from memory, and reads them back from its
+  // disk. Followers report their Pressure, and the leader acts on it.
+  bool reads_log_back() const { return release_ >= Release::k2_0; }
+  // A learner has caught up when it has the committed entries.
+  bool measures_learners_by_commit() const { return release_ >= Release::k2_0; }
+  // A leader admits large commands at the rate of its links, and lets small
+  // commands pass them.
+  bool paces_large_commands() const { return release_ >= Release::k2_0; }
 
  private:
   Release release_ = kCurrentRelease;

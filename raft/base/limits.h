@@ -48,6 +48,8 @@ inline constexpr int kInflightAppendsMax = 64;  // per follower
 inline constexpr size_t kCommitStepEntries = 512;
 inline constexpr size_t kInflightBytesMax = 8 << 20;
 inline constexpr size_t kUncommittedBytesMax = 64 << 20;  // then back-pressure
+// The entries that a node keeps in memory. It reads older ones from its disk.
+inline constexpr uint64_t kCacheBytesMax = 256 << 20;
 
 static_assert(kAppendBytesMax >= kEntryBytesMax + kEntryOverheadBytes,
               "an append must make progress past one large entry");
@@ -77,6 +79,7 @@ struct Limits {
   // The longest that a read waits for the fastest quorum before the leader asks
   // all peers.
   uint64_t read_fallback_us = 6'000;
+  uint64_t cache_bytes = kCacheBytesMax;
 
   // Each is at least 1, and at most the constant: receivers, frames and the
   // window's memory rely on that.
@@ -90,7 +93,16 @@ struct Limits {
            in(inflight_bytes, kInflightBytesMax) &&
            in(uncommitted_bytes, kUncommittedBytesMax) &&
            in(apply_lag, UINT64_MAX) && in(batch_entries, UINT64_MAX) &&
-           in(read_fallback_us, 1'000'000);
+           in(read_fallback_us, 1'000'000) && in(cache_bytes, kCacheBytesMax);
+  }
+  // The size of one read from the disk. By default it exceeds a batch of
+  // writes, so that a reader catches up although the two take turns.
+  constexpr uint64_t read_bytes() const {
+    return std::clamp<uint64_t>(cache_bytes / 8, 1, 4 << 20);
+  }
+  // The precision with which the log knows its size; see LogSizes.
+  constexpr uint64_t mark_bytes() const {
+    return std::max<uint64_t>(cache_bytes / 64, 256);
   }
   constexpr uint64_t commit_step() const {
     return std::min<uint64_t>(kCommitStepEntries, batch_entries);
@@ -98,7 +110,7 @@ struct Limits {
   bool operator==(const Limits&) const = default;
   RAREGISTRY_FIELDS(append_bytes, append_entries, inflight_appends,
                     inflight_bytes, uncommitted_bytes, apply_lag, batch_entries,
-                    read_fallback_us)
+                    read_fallback_us, cache_bytes)
 };
 
 }  // namespace raregistry::raft

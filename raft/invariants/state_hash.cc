@@ -23,7 +23,7 @@ void StateHash::AddLog(const Log& log, Digest* digest) {
   digest->Add(log.last_index());
   digest->Add(log.base_);
   digest->Add(log.reset_);
-  for (Index i = log.base_.index + 1; i <= log.last_index(); ++i)
+  for (Index i = log.evicted() + 1; i <= log.last_index(); ++i)
     digest->Add(log.at(i));
   digest->Add(log.stable_);
   digest->Add(log.handed_);

@@ -262,6 +262,8 @@ class TortureWorld : public TortureRules {
   }
 
   void Perform(Host*, SnapshotUseless&) { Fail("a snapshot without a state"); }
+  void Perform(Host*, ReadEntries&) { Fail("a short log was evicted"); }
+  void Perform(Host*, LogUnreadable&) { Fail("a short log was evicted"); }
   void Perform(Host* host, SnapshotInstalled& installed) {
     if (installed.snapshot.index <= host->applied) {
       Fail("a snapshot took something back");

@@ -145,6 +145,18 @@ struct Heartbeat {
   }
 };
 
+// A set of reasons why a node cannot take writes at full speed, or would be a
+// poor leader. FORMAT: sent to peers.
+using Pressure = uint32_t;
+// Its disk is nearly full, or its snapshots fail.
+inline constexpr Pressure kShortOfRoom = 1;
+// Its log is far larger than its state, so a restart would be slow.
+inline constexpr Pressure kLongLog = 2;
+// It has so many unapplied entries that it could not serve soon as the leader.
+inline constexpr Pressure kLongBacklog = 4;
+// It has paused applying entries for its snapshot.
+inline constexpr Pressure kPaused = 8;
+
 struct HeartbeatReply {
   static constexpr std::string_view kName = "HeartbeatReply";
   Term term;
@@ -152,6 +164,7 @@ struct HeartbeatReply {
   // Since release 1.4.
   bool low_on_space = false;
   bool stalled = false;
+  Pressure pressure = 0;  // since release 2.0
 
   bool operator==(const HeartbeatReply&) const = default;
   template <typename F>
@@ -159,6 +172,12 @@ struct HeartbeatReply {
     f("term", term), f("round", round);
     if (low_on_space) f("low_on_space", low_on_space);
     if (stalled) f("stalled", stalled);
+    if (pressure != 0) f("pressure", pressure);
+  }
+  template <typename F>
+  void EachField(F& f) {  // for checkpoints
+    f(term, round, low_on_space, stalled);
+    if (f.layout() >= 3) f(pressure);
   }
 };
 

@@ -5,6 +5,7 @@
 #define RAREGISTRY_RAFT_IO_RAFT_IO_H_
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
 #include <variant>
 #include <vector>
@@ -206,6 +207,42 @@ struct Founded {
   RAREGISTRY_FIELDS(founded, voters)
 };
 
+// An output: read evicted entries from the disk, beginning after `after`, until
+// they amount to Limits::read_bytes or reach `through`. They are for a
+// follower, or for this node to apply. Answered by EntriesRead, eventually.
+struct ReadEntries {
+  static constexpr std::string_view kName = "ReadEntries";
+  NodeId reader;
+  Term term;  // of this node, when it asked
+  EntryId after;
+  Index through;
+  bool operator==(const ReadEntries&) const = default;
+  RAREGISTRY_FIELDS(reader, term, after, through)
+};
+
+// Consecutive entries, at least one. Null if they could not be read.
+using LogPiece = std::shared_ptr<const std::vector<Entry>>;
+
+struct EntriesRead {
+  static constexpr std::string_view kName = "EntriesRead";
+  ReadEntries asked;
+  LogPiece piece;
+  bool operator==(const EntriesRead&) const = default;
+  // A trace has only the range, so its digests must not depend on the entries.
+  template <typename F>
+  void Fields(F&& f) const {
+    f("asked", asked), f("count", piece == nullptr ? 0 : piece->size());
+  }
+};
+
+// What the owner has done with the log.
+struct LogUse {
+  Index applied;
+  Pressure pressure = 0;
+  bool operator==(const LogUse&) const = default;
+  RAREGISTRY_FIELDS(applied, pressure)
+};
+
 // The end of one loop turn. Everything that the turn changed leaves as one
 // Persist and at most a few messages per peer: batching is here, once.
 struct Flush {
@@ -213,11 +250,13 @@ struct Flush {
   // The owner has not applied all that is committed, so the commit index stays
   // where it is during the next turn.
   bool hold_commit = false;
+  LogUse use;
   bool operator==(const Flush&) const = default;
   template <typename F>
   void Fields(F&& f) const {
     // Unknown to release 1.4: traces hold digests of this.
     if (hold_commit) f("hold_commit", hold_commit);
+    if (use != LogUse()) f("use", use);
   }
 };
 
@@ -225,7 +264,7 @@ struct Input
     : std::variant<Tick, Receive, PersistDone, Propose, ReadIndex, PeerClosed,
                    Flush, TransferLeadership, SnapshotTaken, SnapshotRead,
                    SnapshotStored, SnapshotReceived, ChangeMembers, Founded,
-                   PeerOpened, DiskSpace, PeerUnenrolled> {
+                   PeerOpened, DiskSpace, PeerUnenrolled, EntriesRead> {
   RAREGISTRY_DECLARE_VARIANT(Input);
 };
 
@@ -325,7 +364,8 @@ struct MembersChanged {
 };
 
 // Every entry up to `through` is committed; apply them in order. Read them
-// through Raft::entry().
+// through Raft::FindEntry(). If that lacks the next entry, a Flush starts to
+// read it back.
 struct Committed {
   static constexpr std::string_view kName = "Committed";
   Index through;
@@ -498,8 +538,18 @@ struct Halt {
   RAREGISTRY_FIELDS(index, term)
 };
 
+// The entry at `index` is needed to apply the log, and the disk does not return
+// it. The host stops the node.
+struct LogUnreadable {
+  static constexpr std::string_view kName = "LogUnreadable";
+  Index index;
+  bool operator==(const LogUnreadable&) const = default;
+  RAREGISTRY_FIELDS(index)
+};
+
 // A follower received all of this leader's snapshot and could not load a state
-// from it. The node should take another snapshot.
+// from it, or needs a later entry that this leader cannot read. The node should
+// take another snapshot.
 struct SnapshotUseless {
   static constexpr std::string_view kName = "SnapshotUseless";
   EntryId snapshot;
@@ -512,7 +562,7 @@ struct Output
                    ReadReady, ReadFailed, RoleChanged, Probe, Halt,
                    TransferBegun, TransferRefused, ReadSnapshot, StoreSnapshot,
                    SnapshotInstalled, SnapshotUseless, ChangeBegun,
-                   ChangeRefused, MembersChanged> {
+                   ChangeRefused, MembersChanged, ReadEntries, LogUnreadable> {
   RAREGISTRY_DECLARE_VARIANT(Output);
 };
 using Outputs = std::vector<Output>;

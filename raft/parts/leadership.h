@@ -19,6 +19,7 @@
 #include "raft/io/message.h"
 #include "raft/parts/log.h"
 #include "raft/parts/progress.h"
+#include "raft/parts/read_back.h"
 #include "raft/parts/round_timer.h"
 #include "raft/parts/snapshot_sending.h"
 
@@ -63,7 +64,9 @@ struct Follower {
   // As its last reply to a heartbeat reported.
   bool has_space = false;
   bool stalled = false;
+  Pressure pressure = 0;
   RoundTimer rounds;
+  ReadBack read_back;  // idle at a checkpoint
 
   // Whether the follower needs entries that the leader's log no longer has.
   bool needs_snapshot() const {
@@ -75,6 +78,7 @@ struct Follower {
     f(progress, heard_at, answered, confirmed_round, commit_told, held_back,
       sending, round_after_piece, catch_up, versions, has_space, stalled);
     if (f.layout() >= 2) f(rounds);
+    if (f.layout() >= 3) f(pressure);
   }
 };
 
@@ -91,14 +95,18 @@ struct WaitingRead {
 
 // Counts the bytes at the end of the log that are not yet both committed and
 // durable on this node. The leader rejects proposals when there are too many.
+// Entries that were evicted before its election do not count.
 class Backlog {
  public:
   Backlog() = default;
-  Backlog(const Log& log, Index settled) : settled_(settled) {
-    for (Index i = settled + 1; i <= log.last_index(); ++i) Add(log.at(i));
+  Backlog(const Log& log, Index settled)
+      : settled_(std::max(settled, log.evicted())) {
+    for (Index i = settled_ + 1; i <= log.last_index(); ++i) Add(log.at(i));
   }
 
   uint64_t bytes() const { return bytes_; }
+  // The entries after this index must stay in memory.
+  Index settled() const { return settled_; }
   // An entry is appended to the log.
   void Add(const Entry& entry) { bytes_ += EntryBytes(entry); }
   void Settle(const Log& log, Index through) {

@@ -14,12 +14,20 @@ constexpr size_t kFreedPerTick = 8192;
 
 }  // namespace
 
-Log::Log(std::vector<Entry> restored, EntryId base) {
+Log::Log(std::vector<Entry> restored, EntryId base, const Limits& limits)
+    : sizes_(limits.mark_bytes()) {
   if (base != EntryId()) Reset(base);
   reset_ = false;
   for (Entry& entry : restored) Append(std::move(entry));
   stable_ = last_index();
   handed_ = last_index();
+}
+
+void Log::Restore(Entry entry, uint64_t cache_bytes) {
+  Append(std::move(entry));
+  stable_ = handed_ = last_;
+  Evict(sizes_.MarkBeforeLast(cache_bytes));
+  entries_.PopFront(std::exchange(forgotten_, 0));
 }
 
 bool Log::Holds(Index index, Term term) const {
@@ -48,7 +56,7 @@ Index Log::LastAtMost(Index bound, Term term) const {
 }
 
 std::vector<Entry> Log::Copy(Index first, size_t count) const {
-  CHECK_GT(first, base_.index);
+  CHECK_GT(first, evicted_);
   CHECK_LE(first - 1 + count, last_index());
   std::vector<Entry> copies;
   copies.reserve(count);
@@ -61,6 +69,7 @@ void Log::Append(Entry entry) {
   CHECK_GE(entry.term, last_term());
   if (entry.term != last_term()) runs_.push_back({entry.index, entry.term});
   last_ = entry.index;
+  sizes_.Append(EntryBytes(entry));
   entries_.PushBack(std::move(entry));
   // One tick may append more entries than it frees.
   if (forgotten_ > 0) {
@@ -79,8 +88,10 @@ void Log::TruncateFrom(Index from) {
   CHECK_GT(from, base_.index);
   CHECK_LE(from, last_index());
   const Index kept = from - 1;
-  entries_.PopBack(last_ - kept);
+  entries_.PopBack(last_ - std::max(kept, evicted_));
+  evicted_ = std::min(evicted_, kept);
   last_ = kept;
+  sizes_.TruncateAfter(kept);
   while (!runs_.empty() && runs_.back().first > kept) runs_.pop_back();
   if (handed_ > kept) {
     truncate_from_ =
@@ -93,11 +104,19 @@ void Log::TruncateFrom(Index from) {
   }
 }
 
+void Log::Evict(Index through) {
+  through = std::min(through, stable_);
+  if (through <= evicted_) return;
+  forgotten_ += through - evicted_;
+  evicted_ = through;
+}
+
 void Log::Compact(Index through) {
   through = std::min(through, stable_);
   if (through <= base_.index) return;
   const EntryId base{through, TermAt(through)};
-  forgotten_ += through - base_.index;
+  Evict(through);
+  sizes_.Compact(through);
   base_ = base;
   // The run that holds the base stays, cut to it.
   size_t over = 0;
@@ -115,7 +134,8 @@ void Log::Reset(EntryId base) {
   CHECK_GT(base.term, Term(0));
   forgotten_ = entries_.size();
   base_ = base;
-  last_ = stable_ = handed_ = base.index;
+  evicted_ = last_ = stable_ = handed_ = base.index;
+  sizes_.Reset(base.index);
   runs_.assign(1, {base.index, base.term});
   truncate_from_ = Index(0);
   reset_ = true;

@@ -1,7 +1,8 @@
-// Log: this node's entries in memory, and which of them are durable.
+// Log: this node's entries, which of them are durable, and which are in memory.
 #ifndef RAREGISTRY_RAFT_PARTS_LOG_H_
 #define RAREGISTRY_RAFT_PARTS_LOG_H_
 
+#include <utility>
 #include <vector>
 
 #include "raft/base/check.h"
@@ -9,6 +10,7 @@
 #include "raft/io/message.h"
 #include "raft/io/raft_io.h"
 #include "raft/parts/entry_store.h"
+#include "raft/parts/log_sizes.h"
 
 namespace raregistry::raft {
 
@@ -16,13 +18,22 @@ namespace raregistry::raft {
 // everything: all of that is committed. Three marks: stable <= handed <= last.
 // Up to `stable` the entries are known durable, up to `handed` they left in
 // some Persist, the rest leaves in the next one.
+//
+// Durable entries may be evicted, oldest first. The log then knows only their
+// terms and, roughly, their sizes.
 class Log {
  public:
   Log() = default;
   // `restored` is contiguous from behind `base` and durable.
-  explicit Log(std::vector<Entry> restored, EntryId base = {});
+  explicit Log(std::vector<Entry> restored, EntryId base = {},
+               const Limits& limits = {});
+  // Appends a further restored entry, and evicts all that exceed `cache_bytes`.
+  void Restore(Entry entry, uint64_t cache_bytes);
 
   EntryId base() const { return base_; }
+  // The entries after this index are in memory. It is at least the base.
+  Index evicted() const { return evicted_; }
+  const LogSizes& sizes() const { return sizes_; }
   Index last_index() const { return last_; }
   Term last_term() const { return runs_.empty() ? Term(0) : runs_.back().term; }
   Index stable() const { return stable_; }
@@ -31,11 +42,11 @@ class Log {
   bool persisting(Index from) const {
     return from <= handed_ && stable_ < handed_;
   }
-  // Requires base().index < index <= last_index().
+  // Requires evicted() < index <= last_index().
   const Entry& at(Index index) const {
-    CHECK_GT(index, base_.index);
+    CHECK_GT(index, evicted_);
     CHECK_LE(index, last_index());
-    return entries_[forgotten_ + (index - base_.index - 1)];
+    return entries_[forgotten_ + (index - evicted_ - 1)];
   }
   // Whether the term there is known: not that of what a snapshot took the place
   // of, but for its last entry.
@@ -60,7 +71,7 @@ class Log {
   // base if there is none behind it. O(log runs).
   Index LastAtMost(Index bound, Term term) const;
 
-  // The entries [first, first + count). Requires that they exist.
+  // The entries [first, first + count). Requires that they are in memory.
   std::vector<Entry> Copy(Index first, size_t count) const;
 
   // Requires entry.index == last_index() + 1 and a term that does not fall.
@@ -71,7 +82,10 @@ class Log {
   // Forgets entries up to `through`, which a durable snapshot covers; at most
   // what is durable here. FreeCompacted frees their memory.
   void Compact(Index through);
-  // Frees a bounded number of compacted entries. Call it on every tick.
+  // Like Compact, but the entries stay in the log, on the disk.
+  void Evict(Index through);
+  // Frees a bounded number of compacted or evicted entries. Call it on every
+  // tick.
   void FreeCompacted(size_t batch_entries = SIZE_MAX);
   size_t compacted_in_memory() const { return forgotten_; }
   // A durable snapshot takes the place of the whole log.
@@ -91,6 +105,21 @@ class Log {
   template <typename F>
   void EachField(F& f) {
     f(stable_, handed_, truncate_from_, reset_, outstanding_);
+    if (f.layout() < 3) return;
+    // A recording may lack the evicted entries, and then has a later base.
+    EntryId base = base_;
+    Index evicted = evicted_;
+    std::vector<Run> runs = runs_;
+    f(base, evicted, runs, sizes_);
+    if constexpr (F::kReads) {
+      if (!f.Require(base.index <= base_.index && stable_ <= last_ &&
+                     runs.empty() == runs_.empty())) {
+        return;
+      }
+      base_ = base;
+      runs_ = std::move(runs);
+      Evict(evicted);
+    }
   }
 
  private:
@@ -118,11 +147,13 @@ class Log {
 
   EntryId base_;
   EntryStore entries_;
-  // The number of compacted entries at its front. Freeing a million at once
-  // would delay requests, so FreeCompacted does it in steps.
+  // The number of evicted entries at its front. Freeing a million at once would
+  // delay requests, so FreeCompacted does it in steps.
   size_t forgotten_ = 0;
-  Index last_;             // base_.index plus the number of the others
+  Index evicted_;
+  Index last_;             // evicted_ plus the number of the others
   std::vector<Run> runs_;  // rising in both
+  LogSizes sizes_{Limits().mark_bytes()};
   Index stable_;
   Index handed_;
   Index truncate_from_;  // in the next Persist; 0: nothing

@@ -26,6 +26,7 @@ bool Join(const HeartbeatReply& next, HeartbeatReply* known) {
   known->round = std::max(known->round, next.round);
   known->low_on_space = next.low_on_space;
   known->stalled = next.stalled;
+  known->pressure = next.pressure;
   return true;
 }
 

@@ -24,6 +24,27 @@ namespace {
 
 using testing::ElementsAre;
 
+TEST(LogEviction, KeepsTermsSizesAndEntriesThatAreNotDurable) {
+  const auto entry = [](uint64_t index) {
+    return Entry{Index(index), Term(1 + index / 50), EntryKind::kCommand,
+                 Bytes(std::string(100, 'x'))};
+  };
+  Log log({}, {}, {.cache_bytes = 2'000});
+  for (uint64_t i = 1; i <= 100; ++i) log.Restore(entry(i), 2'000);
+  const uint64_t each = EntryBytes(entry(1));
+  EXPECT_LE((log.last_index() - log.evicted()) * each, 2'000U);
+  EXPECT_LT(log.evicted(), log.last_index());
+  EXPECT_EQ(log.TermAt(Index(49)), Term(1));
+  EXPECT_EQ(log.TermAt(Index(50)), Term(2));
+  EXPECT_EQ(log.sizes().Between(Index(10), Index(61)), 51 * each);
+
+  log.Append(entry(101));
+  log.Evict(Index(101));
+  EXPECT_EQ(log.evicted(), Index(100));
+  log.FreeCompacted();
+  EXPECT_EQ(log.at(Index(101)), entry(101));
+}
+
 constexpr NodeId N(int slot) { return {static_cast<uint8_t>(slot), 1}; }
 
 Entry MakeEntry(uint64_t index, uint64_t term) {

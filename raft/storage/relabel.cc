@@ -28,9 +28,9 @@ absl::StatusOr<Identity> ReadNextIdentity(Vfs* vfs, const std::string& dir) {
 absl::StatusOr<bool> HasData(Vfs* vfs, const std::string& dir,
                              const absl::StatusOr<Identity>& identity) {
   if (!identity.ok()) return identity.status();
-  const absl::StatusOr<RecoveredWal> wal =
-      RecoverWal(vfs, dir + "/wal",
-                 {.cluster = identity->cluster, .node = identity->node}, dir);
+  const absl::StatusOr<RecoveredWal> wal = RecoverWal(
+      vfs, dir + "/wal", {.cluster = identity->cluster, .node = identity->node},
+      dir, CorruptEnd::kRefuse, /*bytes_max=*/0);
   if (!wal.ok()) return wal.status();
   const auto snapshots = vfs->List(dir + "/snapshots");
   if (!snapshots.ok() && !absl::IsNotFound(snapshots.status())) {

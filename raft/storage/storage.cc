@@ -70,6 +70,10 @@ class DirectoryStorage : public Storage {
     const absl::Status status = Raise(needed);
     return status.ok() ? wal_->Append(batch) : status;
   }
+  absl::StatusOr<std::vector<Entry>> Read(Index after, Index through,
+                                          uint64_t bytes) override {
+    return wal_->Read(after, through, bytes);
+  }
   absl::Status Remember(const DiskRecord& disk) override {
     return WriteDiskRecord(vfs_, dir_, disk);
   }
@@ -224,6 +228,18 @@ absl::Status SettleVersion(Vfs* vfs, const std::string& dir,
   return stored.status();
 }
 
+void TakeRecoveredLog(RecoveredWal* wal, Recovered* recovered) {
+  ReplayedLog& log = wal->log;
+  recovered->term = log.state.term;
+  recovered->vote = log.state.vote;
+  recovered->log = std::move(log.entries);
+  if (log.abridged()) recovered->abridged_through = log.state.last_index;
+  recovered->base = log.base;
+  recovered->torn_bytes_cut = wal->torn_bytes_cut;
+  recovered->records = wal->records;
+  recovered->segments = wal->segments;
+}
+
 void WarnOfOmissions(const RecoveredWal& wal, const Recovered& recovered,
                      const Warn& warn) {
   if (!wal.discarded.empty())
@@ -324,7 +340,7 @@ absl::Status Format(Vfs* vfs, const std::string& dir, const Identity& identity,
 absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
                                 const StorageOptions& options,
                                 const SnapshotVisitor& visit,
-                                const Warn& warn) {
+                                const Warn& warn, uint64_t log_bytes_max) {
   absl::StatusOr<std::unique_ptr<Vfs::Lock>> lock = vfs->LockDir(dir);
   absl::StatusOr<Identity> identity =
       lock.ok() ? ReadIdentity(vfs, dir, options.understands) : lock.status();
@@ -350,7 +366,8 @@ absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
 
   const std::string wal_dir = WalDir(dir);
   const WalOwner owner = {.cluster = identity->cluster, .node = identity->node};
-  absl::StatusOr<RecoveredWal> recovered = RecoverWal(vfs, wal_dir, owner, dir);
+  absl::StatusOr<RecoveredWal> recovered =
+      RecoverWal(vfs, wal_dir, owner, dir, CorruptEnd::kRefuse, log_bytes_max);
   if (!recovered.ok()) return recovered.status();
   OpenResult result;
   status = RecoverSnapshots(vfs, dir, owner, visit, &*recovered, &result);
@@ -362,7 +379,7 @@ absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
   if (warn) WarnOfOmissions(*recovered, result.recovered, warn);
   absl::StatusOr<std::unique_ptr<Wal>> wal =
       Wal::Start(vfs, wal_dir, options, recovered->next, recovered->last_batch,
-                 recovered->older);
+                 recovered->older, std::move(recovered->log.index));
   if (!wal.ok()) return wal.status();
   CHECK((*wal)->state().last_index == recovered->log.state.last_index);
   TrimPrevious(vfs, wal_dir, recovered->next);
@@ -371,13 +388,7 @@ absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
 
   result.recovered.identity = *identity;
   result.recovered.disk = *std::move(disk);
-  result.recovered.term = recovered->log.state.term;
-  result.recovered.vote = recovered->log.state.vote;
-  result.recovered.log = std::move(recovered->log.entries);
-  result.recovered.base = recovered->log.base;
-  result.recovered.torn_bytes_cut = recovered->torn_bytes_cut;
-  result.recovered.records = recovered->records;
-  result.recovered.segments = recovered->segments;
+  TakeRecoveredLog(&*recovered, &result.recovered);
   result.recovered.short_of_room = (*wal)->short_of_room();
   result.storage = std::make_unique<DirectoryStorage>(
       vfs, dir, *std::move(identity), *std::move(lock), *std::move(wal));
@@ -387,7 +398,8 @@ absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
 absl::Status DropCorruptEnd(Vfs* vfs, const std::string& dir,
                             const WalOwner& owner) {
   const absl::StatusOr<RecoveredWal> wal =
-      RecoverWal(vfs, WalDir(dir), owner, dir, CorruptEnd::kDrop);
+      RecoverWal(vfs, WalDir(dir), owner, dir, CorruptEnd::kDrop,
+                 /*bytes_max=*/0);
   if (!wal.ok()) return wal.status();
   // The node's next start replaces this segment, so it needs no free space.
   return Wal::Start(vfs, WalDir(dir), {.segment_bytes = 0}, wal->next,

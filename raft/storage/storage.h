@@ -69,7 +69,11 @@ struct Recovered {
   DiskRecord disk;
   Term term;
   NodeId vote;
-  std::vector<Entry> log;  // contiguous from behind `base`
+  // Contiguous from behind `base`, unless it is abridged.
+  std::vector<Entry> log;
+  // Set if the log is too long for the memory: its last index. `log` then has
+  // all entries that are no commands, and Storage::Read has the rest.
+  std::optional<Index> abridged_through;
   // A snapshot covers everything up to it ({0, 0}: the log is whole).
   EntryId base;
   // The newest one, verified; at `base` or, where log was kept, behind it.
@@ -114,6 +118,13 @@ class Storage {
   // error the caller must halt the node: it is not known what is durable, and
   // every further Append is refused with FailedPrecondition.
   virtual absl::Status Append(const std::vector<Persist>& batch) = 0;
+
+  // Returns the entries that follow `after`: at least one, and none beyond
+  // `through`. It stops at the end of the record that completes `bytes`, or
+  // sooner. OutOfRange: the entries were released or truncated, or a snapshot
+  // has replaced them. No error changes anything.
+  virtual absl::StatusOr<std::vector<Entry>> Read(Index after, Index through,
+                                                  uint64_t bytes) = 0;
 
   // Entries up to `through`, which is committed and at most what a durable
   // snapshot covers, are not needed any more: gives the room of the oldest
@@ -175,11 +186,13 @@ using Warn = std::function<void(const std::string&)>;
 // (corruption anywhere but in the torn tail: never silently truncated). The
 // host compares Recovered::identity with its configuration. `visit` reads the
 // newest snapshot, see SnapshotStore::Recover. `warn` is told what the recovery
-// leaves out, before the log changes.
+// leaves out, before the log changes. A log of more than `log_bytes_max` is
+// abridged.
 absl::StatusOr<OpenResult> Open(Vfs* vfs, const std::string& dir,
                                 const StorageOptions& options,
                                 const SnapshotVisitor& visit = nullptr,
-                                const Warn& warn = nullptr);
+                                const Warn& warn = nullptr,
+                                uint64_t log_bytes_max = UINT64_MAX);
 
 // Durably removes a corrupt end of the log (see CorruptEnd). The directory must
 // already belong to a new cluster, and the caller must hold its lock.

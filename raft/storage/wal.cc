@@ -22,11 +22,12 @@ constexpr int kTimesSmaller = 3;
 absl::StatusOr<std::unique_ptr<Wal>> Wal::Start(
     Vfs* vfs, std::string dir, const StorageOptions& options,
     SegmentHeader header, std::span<const Persist> first_batch,
-    std::vector<SegmentStart> older) {
+    std::vector<SegmentStart> older, LogIndex index) {
   CHECK_GE(options.block_bytes, kBlockBytesMin);
   CHECK_EQ(options.block_bytes % kBlockBytesMin, 0u);
   auto wal = std::unique_ptr<Wal>(new Wal(vfs, std::move(dir), options));
   wal->segments_ = std::move(older);
+  wal->index_ = std::move(index);
   absl::StatusOr<std::vector<std::string>> names = vfs->List(wal->dir_);
   if (!names.ok()) return names.status();
   // Release 1.6 wrote zeros to the spare, and ignored a failed sync. Batches in
@@ -107,12 +108,32 @@ absl::Status Wal::Append(std::span<const Persist> batch) {
   absl::Status status = file_->Write(end_, buffer_);
   if (status.ok()) status = file_->Sync();
   if (!status.ok()) return Halt(status);
+  NoteBatch(end_, state_, batch);
   end_ = batch_end;
   zeroed_ = std::max(zeroed_, end_);
   state_ = state;
   refused_ = false;
   if (buffer_.capacity() > kBufferKeptBytes) std::string().swap(buffer_);
   return absl::OkStatus();
+}
+
+// `state` is that before the batch, which is durable in the current segment.
+void Wal::NoteBatch(uint64_t offset, WalState state,
+                    std::span<const Persist> batch) {
+  for (const Persist& record : batch) {
+    index_.Note(header_, offset, state.last_index, record);
+    offset += BatchBytes({&record, 1});
+    Advance(record, &state);
+  }
+}
+
+absl::StatusOr<std::vector<Entry>> Wal::Read(Index after, Index through,
+                                             uint64_t bytes) const {
+  if (after >= state_.last_index) {
+    return absl::OutOfRangeError(dir_ + " was truncated");
+  }
+  return index_.Read(vfs_, dir_, after, std::min(through, state_.last_index),
+                     bytes);
 }
 
 absl::Status Wal::Seal() {
@@ -163,6 +184,7 @@ absl::Status Wal::Roll(const SegmentHeader& header,
 absl::Status Wal::Release(Index through) {
   released_ = std::max(released_, through);
   if (more_to_release()) {
+    index_.ReleaseBefore(segments_[1].sequence);
     // Gone already, if the sync after it failed the last time.
     absl::Status status =
         RemoveIfThere(vfs_, PathOf(SegmentName(segments_.front().sequence)));
@@ -293,11 +315,13 @@ absl::Status Wal::StartSegment(SegmentHeader header,
   // Gives back what the old segment did not use. If this is lost or fails, the
   // loss is disk space; the log ends at previous_end whatever lies behind it.
   if (file_ != nullptr) (void)file_->Truncate(end_);
+  if (file_ != nullptr && header.base != header_.base) index_ = {};
   file_ = std::move(file);
   if (segments_.empty() || segments_.back().sequence != header.sequence) {
     segments_.push_back({header.sequence, header.state.last_index});
   }
   header_ = header;
+  NoteBatch(block, header.state, first_batch);
   end_ = end;
   state_ = state;
   return absl::OkStatus();

@@ -15,6 +15,7 @@
 #include "raft/io/raft_io.h"
 #include "raft/storage/format/vfs.h"
 #include "raft/storage/format/wal_format.h"
+#include "raft/storage/log_index.h"
 #include "raft/storage/storage.h"
 
 namespace raregistry::raft::storage {
@@ -34,13 +35,16 @@ class Wal {
   static absl::StatusOr<std::unique_ptr<Wal>> Start(
       Vfs* vfs, std::string dir, const StorageOptions& options,
       SegmentHeader header, std::span<const Persist> first_batch,
-      std::vector<SegmentStart> older = {});
+      std::vector<SegmentStart> older = {}, LogIndex index = {});
 
   // See Storage::Append: one write, one sync; ResourceExhausted (only while
   // starting a new segment) leaves everything as it was. A persist with a base
   // begins a new segment: all of it, and of what follows it in the batch, or
   // nothing is there after a crash. What the batch holds before it is void.
   absl::Status Append(std::span<const Persist> batch);
+  // See Storage::Read.
+  absl::StatusOr<std::vector<Entry>> Read(Index after, Index through,
+                                          uint64_t bytes) const;
   // See Storage::Seal.
   absl::Status Seal();
   // See Storage::Release.
@@ -81,6 +85,8 @@ class Wal {
   absl::Status HoldRoom();
   absl::Status Halt(const absl::Status& why);
   void PadAndZeroAhead(uint64_t begin, std::span<const Persist> batch);
+  void NoteBatch(uint64_t offset, WalState state,
+                 std::span<const Persist> batch);
 
   Vfs* const vfs_;
   const std::string dir_;
@@ -88,6 +94,7 @@ class Wal {
 
   // All that are there, oldest first; the last one is being written.
   std::vector<SegmentStart> segments_;
+  LogIndex index_;
   SegmentHeader header_;
   std::unique_ptr<File> file_;
   uint64_t size_ = 0;     // of the segment, preallocated

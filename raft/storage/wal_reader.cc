@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <iterator>
 #include <optional>
-#include <string_view>
 
 #include "absl/strings/str_cat.h"
 
@@ -12,35 +11,6 @@ namespace {
 
 // Each open segment takes one of the node's file descriptors.
 constexpr size_t kOpenSegmentsMax = 32;
-constexpr size_t kReadAheadBytes = 256 << 10;
-// Small segments take several reads too, so that simulations refill the buffer.
-constexpr uint64_t kReadsPerSegment = 4;
-
-// Reads a file from front to back, in large pieces.
-class ReadAhead {
- public:
-  ReadAhead(File* file, size_t piece_bytes)
-      : file_(file), piece_bytes_(piece_bytes) {}
-
-  // Returns fewer bytes at the end of the file, and none after an error.
-  std::string_view At(uint64_t offset, size_t size) {
-    if (offset + size > offset_ + bytes_.size()) {
-      offset_ = offset;
-      status_ = file_->Read(offset, std::max(size, piece_bytes_), &bytes_);
-      if (!status_.ok()) bytes_.clear();
-    }
-    const std::string_view bytes = bytes_;
-    return bytes.substr(offset - offset_, size);
-  }
-  const absl::Status& status() const { return status_; }
-
- private:
-  File* const file_;
-  const size_t piece_bytes_;
-  uint64_t offset_ = 0;  // of bytes_
-  std::string bytes_;
-  absl::Status status_;
-};
 
 }  // namespace
 
@@ -115,29 +85,16 @@ absl::Status WalReader::ReadRecords(const Segment& segment,
                                     const RecordVisitor& visit, bool* clean) {
   const absl::StatusOr<std::shared_ptr<File>> file = FileOf(segment);
   if (!file.ok()) return file.status();
-  ReadAhead reader(
-      file->get(),
-      std::min<uint64_t>(kReadAheadBytes,
-                         segment.header.segment_bytes / kReadsPerSegment));
-  uint64_t at = segment.header.block_bytes;
-  while (at < segment.end) {
-    const std::optional<RecordHeader> header = DecodeRecordHeader(
-        reader.At(at, kRecordHeaderBytes), at, owner_, segment.sequence);
-    if (!header.has_value()) break;
-    const std::string_view bytes = reader.At(at, header->size);
-    if (bytes.size() < header->size || !BodyIsIntact(bytes, 0, *header)) break;
-    const absl::StatusOr<Persist> persist = DecodeRecord(bytes, 0, *header);
-    if (!persist.ok() || !visit(*header, *persist)) break;
-    at += header->size;
-    if (header->records_left == 0) at = RoundUp(at, segment.header.block_bytes);
-  }
-  if (clean != nullptr) {
-    *clean = at >= segment.end ||
-             (segment.end == UINT64_MAX &&
-              reader.At(at, kRecordHeaderBytes).find_first_not_of('\0') ==
-                  std::string_view::npos);
-  }
-  return reader.status();
+  const absl::StatusOr<uint64_t> at =
+      ScanRecords(file->get(), segment.header, segment.header.block_bytes,
+                  segment.end, visit);
+  if (!at.ok() || clean == nullptr) return at.status();
+  *clean = *at >= segment.end;
+  if (segment.end != UINT64_MAX) return absl::OkStatus();
+  std::string rest;
+  absl::Status status = (*file)->Read(*at, kRecordHeaderBytes, &rest);
+  *clean = rest.find_first_not_of('\0') == std::string::npos;
+  return status;
 }
 
 bool WalReader::Follow(const RecordHeader& header, const Persist& persist) {

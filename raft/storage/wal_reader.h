@@ -15,6 +15,7 @@
 #include "raft/io/raft_io.h"
 #include "raft/storage/format/vfs.h"
 #include "raft/storage/format/wal_format.h"
+#include "raft/storage/record_scan.h"
 
 namespace raregistry::raft::storage {
 
@@ -64,9 +65,6 @@ class WalReader {
     uint64_t record = 0;
     Index from;
   };
-  // Returns whether to continue.
-  using RecordVisitor =
-      std::function<bool(const RecordHeader&, const Persist&)>;
 
   absl::StatusOr<std::shared_ptr<File>> FileOf(const Segment& segment);
   absl::Status ReadHeaders();

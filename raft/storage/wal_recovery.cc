@@ -1,6 +1,7 @@
 #include "raft/storage/wal_recovery.h"
 
 #include <algorithm>
+#include <iterator>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -96,6 +97,7 @@ class SegmentReader {
       end_.state_before_batch = log_->state;
     }
     records_left_ = record->records_left;
+    log_->index.Note(header_, at, log_->state.last_index, *persist);
     log_->Apply(*record, *std::move(persist));
     ++end_.records;
     ++end_.batch_records;
@@ -227,7 +229,8 @@ class Recovery {
         data_dir_(data_dir),
         corrupt_end_(corrupt_end) {}
 
-  absl::StatusOr<RecoveredWal> Run() {
+  absl::StatusOr<RecoveredWal> Run(uint64_t bytes_max) {
+    wal_.log.bytes_max = bytes_max;
     absl::Status status = ListSegments();
     if (status.ok()) status = ReadHeaders();
     for (size_t i = 0; status.ok() && !wal_.corrupt_end && i < headers_.size();
@@ -490,12 +493,14 @@ bool ReplayedLog::Enter(const SegmentHeader& header, bool first) {
 
 Term ReplayedLog::TermAt(Index index) const {
   if (index == base.index) return base.term;
-  if (index <= before || index - before > entries.size()) return Term(0);
-  return entries[index - before - 1].term;
+  if (index <= before || index > state.last_index) return Term(0);
+  auto later = std::ranges::upper_bound(entries, index, {}, &Entry::index);
+  return later == entries.begin() ? base.term : std::prev(later)->term;
 }
 
 void ReplayedLog::Reset(EntryId new_base) {
   entries.clear();
+  index = {};
   before = new_base.index;
   base = new_base;
   state.last_index = new_base.index;
@@ -511,10 +516,28 @@ void ReplayedLog::Apply(const RecordHeader& header, Persist persist) {
     //   segment 1 ends at index 10, 6 to 10 of an old leader; segment 2 begins
     //   with {from 6 on: 6 to 20}; a snapshot covers 12: segment 1 goes
     before = std::min(before, persist.truncate_from - 1);
-    entries.resize(persist.truncate_from - before - 1);
+    while (!entries.empty() && entries.back().index >= persist.truncate_from) {
+      entries.pop_back();
+    }
   }
-  for (Entry& entry : persist.entries) entries.push_back(std::move(entry));
-  CHECK_EQ(before + entries.size(), state.last_index);
+  std::vector<Entry> added = std::move(persist.entries);
+  const bool was_whole = !abridged();
+  for (const Entry& entry : added) bytes += EntryBytes(entry);
+  if (was_whole && abridged()) {
+    std::ranges::move(added, std::back_inserter(entries));
+    added = std::exchange(entries, {});
+  }
+  for (Entry& entry : added) {
+    if (abridged()) {
+      if (entry.kind == EntryKind::kCommand && !entries.empty() &&
+          entries.back().term == entry.term) {
+        continue;
+      }
+      entry.payload = Bytes::Copy(entry.payload.view());  // without its record
+    }
+    entries.push_back(std::move(entry));
+  }
+  CHECK(abridged() || before + entries.size() == state.last_index);
 }
 
 absl::Status Reconcile(EntryId snapshot, const std::string& first_missing,
@@ -563,8 +586,9 @@ SegmentEnd ReadSegment(std::string_view bytes, const SegmentHeader& header,
 absl::StatusOr<RecoveredWal> RecoverWal(Vfs* vfs, const std::string& dir,
                                         const WalOwner& owner,
                                         const std::string& data_dir,
-                                        CorruptEnd corrupt_end) {
-  return Recovery(vfs, dir, owner, data_dir, corrupt_end).Run();
+                                        CorruptEnd corrupt_end,
+                                        uint64_t bytes_max) {
+  return Recovery(vfs, dir, owner, data_dir, corrupt_end).Run(bytes_max);
 }
 
 }  // namespace raregistry::raft::storage

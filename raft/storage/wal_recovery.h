@@ -13,6 +13,7 @@
 #include "raft/io/raft_io.h"
 #include "raft/storage/format/vfs.h"
 #include "raft/storage/format/wal_format.h"
+#include "raft/storage/log_index.h"
 #include "raft/storage/storage.h"
 
 namespace raregistry::raft::storage {
@@ -46,13 +47,19 @@ Verdict Decide(Tail tail, Later later, Synced synced);
 // The log so far, while records are replayed onto it.
 struct ReplayedLog {
   WalState state;
-  std::vector<Entry> entries;  // contiguous from behind `before`
+  // Contiguous from behind `before`, unless the log is abridged().
+  std::vector<Entry> entries;
   // 0, or the segments that held these and earlier entries are gone, or a
   // snapshot has taken their place. The term of the entry there is known only
   // if it is the base's.
   Index before;
   EntryId base;  // of the newest segment
+  LogIndex index;
+  uint64_t bytes = 0;  // of all entries that were replayed
+  uint64_t bytes_max = UINT64_MAX;
 
+  // Whether `entries` omits each command that has the term of its predecessor.
+  bool abridged() const { return bytes > bytes_max; }
   // Of the entry at `index`; Term(0) if it is not known.
   Term TermAt(Index index) const;
   // A snapshot takes the place of everything.
@@ -142,10 +149,12 @@ inline constexpr char kOnlyTheEndIsCorrupt[] =
 
 // Reads the segments in `dir`. Errors as Open's, with file, offset and what to
 // do; `data_dir` is for the latter. The first segments may be gone
-// (Wal::Release): whether what is left makes a log, Reconcile tells.
+// (Wal::Release): whether what is left makes a log, Reconcile tells. A log of
+// more than `bytes_max` is abridged.
 absl::StatusOr<RecoveredWal> RecoverWal(
     Vfs* vfs, const std::string& dir, const WalOwner& owner,
-    const std::string& data_dir, CorruptEnd corrupt_end = CorruptEnd::kRefuse);
+    const std::string& data_dir, CorruptEnd corrupt_end = CorruptEnd::kRefuse,
+    uint64_t bytes_max = UINT64_MAX);
 
 }  // namespace raregistry::raft::storage
 

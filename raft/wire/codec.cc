@@ -82,6 +82,7 @@ void ToWire(const HeartbeatReply& m, wire::PeerMessage* out) {
   w->set_round(m.round.value());
   w->set_low_on_space(m.low_on_space);
   w->set_stalled(m.stalled);
+  w->set_pressure(m.pressure);
 }
 
 void ToWire(const ReadIndexRequest& m, wire::PeerMessage* out) {
@@ -251,6 +252,7 @@ bool FromWire(const wire::HeartbeatReply& w, HeartbeatReply* m) {
   m->round = Round(w.round());
   m->low_on_space = w.low_on_space();
   m->stalled = w.stalled();
+  m->pressure = w.pressure();
   return true;
 }
 

@@ -68,6 +68,7 @@ std::vector<Message> Samples() {
       Heartbeat{Term(1), Index(2), Term(1), Round(3)},
       Heartbeat{Term(1), Index(2), Term(1), Round(3), Index(9), true, {{3, 2}}},
       HeartbeatReply{Term(1), Round(2), true, true},
+      HeartbeatReply{.term = Term(1), .pressure = kLongLog | kPaused},
       HeartbeatReply{Term(uint64_t{1} << 62), Round(UINT64_MAX)},
       ReadIndexRequest{Term(1), ReadId(2), 3},
       ReadIndexReply{Term(1), ReadId(2), UINT64_MAX, true, Index(9)},

@@ -26,8 +26,9 @@ uint64_t DigestOfNonce(std::string_view nonce) {
 }
 
 std::optional<ActFor> ActForAt(const raft::Raft& raft, Revision index) {
-  if (index <= raft.base().index || index > raft.last_index()) return {};
-  auto command = DecodeCommand(raft.entry(index).payload.view());
+  const raft::Entry* entry = raft.FindEntry(index);
+  if (entry == nullptr) return {};
+  auto command = DecodeCommand(entry->payload.view());
   auto* act = command ? std::get_if<ActFor>(&command->operation) : nullptr;
   return act != nullptr ? std::optional(std::move(*act)) : std::nullopt;
 }

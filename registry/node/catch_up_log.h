@@ -1,6 +1,6 @@
-// CatchUpLog decides how much of the Raft log a leader keeps for followers that
-// catch up from a snapshot. The leader may take several new snapshots during
-// one transfer. Without the extra entries:
+// CatchUpLog decides how much of the Raft log a leader keeps on its disk for
+// followers that catch up, from a snapshot or from the log itself. The leader
+// may take several new snapshots meanwhile. Without the extra entries:
 //   1. n3 is receiving snapshot 1.
 //   2. The leader takes snapshots 2 and 3, and discards the entries before 2.
 //   3. n3 installs snapshot 1, and must start again with snapshot 3.
@@ -54,9 +54,10 @@ class CatchUpLog {
 
  private:
   struct Follower {
-    raft::Index snapshot;  // that it receives, or has received
+    raft::Index snapshot;  // that it receives, or has received; else 0
     bool abandoned = false;
-    // `bytes` is the size of the entries in (after, through].
+    // Without Behavior::reads_log_back, `bytes` is the size of the entries in
+    // (after, through].
     raft::Index after;
     raft::Index through;
     uint64_t bytes = 0;

@@ -1,5 +1,6 @@
 // Decides which log entries stay in memory although the newest snapshot covers
-// them.
+// them. This only imitates releases before Behavior::reads_log_back; a current
+// node decides in raft/raft_cache.cc.
 //
 // The disk keeps all entries since the previous snapshot, in case the newest
 // one is found corrupt at startup. In memory, these entries would take as much

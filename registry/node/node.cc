@@ -51,7 +51,8 @@ Node::Node(const NodeConfig& config, raft::Restored restored,
   leases_.Follow(state_.version());
   FollowState();
   NoteLeader();
-  accounts_seen_ = FindAccountChange(raft_, state_.applied(), Revision());
+  accounts_seen_ =
+      FindAccountChange(raft_, state_.applied(), config.account_change);
   memory_.Set(config.raft.self, config.memory);
   snapshots_.OnRecovered(
       std::min(config.wal_records, raft_.last_index() - state_.applied()));
@@ -123,6 +124,7 @@ void Node::Step(const Event& event, Effects* effects) {
             access_.SetAdminSecret(told.secret_sha256);
           },
           [&](const raft::ChangeMembers& one) { OnEnrollment(one, effects); },
+          [&](const raft::EntriesRead& read) { StepRaft(read, effects); },
           [&](const raft::Founded& founded) { StepRaft(founded, effects); },
           [&](const StateMarksReceived& received) {
             OnStateMarks(received, effects);
@@ -180,11 +182,9 @@ void Node::Handle(raft::Output* output, Effects* effects) {
             OnChangeRefused(refused, effects);
           },
           [&](raft::ReadSnapshot& read) { effects->emplace_back(read); },
-          [&](raft::StoreSnapshot& store) {
-            if (log_memory_.BlocksReceiving(log_view())) return;
-            FreeMemoryForSnapshot();
-            effects->emplace_back(std::move(store));
-          },
+          [&](raft::StoreSnapshot& store) { OnStoreSnapshot(&store, effects); },
+          [&](raft::ReadEntries& read) { effects->emplace_back(read); },
+          [&](raft::LogUnreadable& halt) { effects->emplace_back(halt); },
           [&](raft::SnapshotInstalled& installed) {
             OnSnapshotInstalled(installed, effects);
           },
@@ -292,7 +292,8 @@ void Node::OnFlush(Effects* effects) {
   ProposeBatch(effects);
   RequestReadIndex(effects);
   HandOverIfLogIsFull(effects);
-  StepRaft(raft::Flush{.hold_commit = HasUnapplied()}, effects);
+  const raft::LogUse use = EndTurnOfLog(effects);
+  StepRaft(raft::Flush{.hold_commit = HasUnapplied(), .use = use}, effects);
   while (auto next = backlog_.Take(state_, limits().batch_items, &budget_)) {
     Respond(next->first, next->second, effects);
   }
@@ -317,7 +318,9 @@ void Node::FreeEnded() {
 }
 
 bool Node::HasWorkLeft() const {
-  return ((state_.freeing() || HasUnapplied()) && !WaitsForSnapshot()) ||
+  return (state_.freeing() && !WaitsForSnapshot()) ||
+         (HasUnapplied() && !ApplyingWaits()) ||
+         (!is_leader() && IsBehind() && reads_.AwaitsIndex()) ||
          reads_put_off_ || backlog_.ready() ||
          (ClosesSessions() && ended_lives_.IsDue(leases_, now_)) ||
          watches_.HasWorkLeft(backlog_.output_full());
@@ -332,6 +335,7 @@ raft::Time Node::NextDeadline() const {
   return std::min(
       {deadline, snapshots_.NextDeadline(), SnapshotHoldEnd(),
        messages_.NextDeadline(),
+       large_command_at_ > now_ ? large_command_at_ : raft::Time::Never(),
        transfers_.empty() ? raft::Time::Never() : transfers_until_,
        changes_.empty() ? raft::Time::Never() : changes_.front().until});
 }
@@ -485,7 +489,8 @@ StatusReply Node::Status() const {
   status.registrations = state_.registration_count();
   status.room = room_;
   status.short_of_memory = memory_.IsShort(memory_use());
-  if (status.short_of_memory && room_ == Room::kEnough) {
+  const bool snapshots_fail = behavior().reads_log_back() && CannotFreeLog();
+  if ((status.short_of_memory || snapshots_fail) && room_ == Room::kEnough) {
     status.room = Room::kShort;
   }
   status.members = StatusOf(raft_.members());

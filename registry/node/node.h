@@ -33,7 +33,7 @@
 #include "registry/node/ended_lives.h"
 #include "registry/node/leases.h"
 #include "registry/node/links.h"
-#include "registry/node/log_memory.h"
+#include "registry/node/log_length.h"
 #include "registry/node/lost_sessions.h"
 #include "registry/node/memory_limits.h"
 #include "registry/node/messages/message_service.h"
@@ -46,6 +46,7 @@
 #include "registry/node/snapshot_taker.h"
 #include "registry/node/state_comparison.h"
 #include "registry/node/watch_service.h"
+#include "registry/node/withholding.h"
 #include "registry/protocol/members.h"
 #include "registry/protocol/protocol.h"
 #include "registry/state/state_machine.h"
@@ -125,11 +126,16 @@ class Node {
   bool TakesRequests() const { return budget_.Has(Job::kCommands); }
   bool HasRoomFor(size_t command_bytes) const {
     if (snapshots_.taking() && OutrunsSnapshot(command_bytes)) return false;
+    if (command_bytes > kLargeCommandBytes && now_ < large_command_at_) {
+      return false;
+    }
     return legacy_scheduling() ||
            load_.HasRoom(command_bytes, budget_.share(), backlog_.output_full(),
                          backlog_.reserve_open(),
                          config_.raft.limits.uncommitted_bytes);
   }
+  // Whether a small command may enter the log although the links are full.
+  bool LetsSmallCommandPass() const;
 
   // Observers, for status, checkers and tests.
   const raft::Raft& raft() const { return raft_; }
@@ -170,8 +176,16 @@ class Node {
   uint64_t reads_received() const { return counters_.reads; }
   uint64_t watches_refused() const { return counters_.watches_refused; }
   uint64_t snapshots_abandoned() const { return counters_.snapshots_abandoned; }
-  // Whether this follower slows its leader down, to save memory.
-  bool WaitsForMemory() const { return log_memory_.FollowerWaits(log_view()); }
+  // Its state may be outdated, so the leader serves reads and watches better.
+  bool IsStalledFollower() const {
+    return !is_leader() && (raft_.stall() != raft::Stall::kNone || IsBehind());
+  }
+  // Whether this follower has paused applying entries, to save memory.
+  bool WaitsForMemory() const;
+  // Whether this leader spaces large commands, to keep the logs short.
+  bool SlowsLargeCommands() const;
+  // Whether a snapshot that is due waits for more useful work.
+  bool DefersSnapshot() const;
   uint64_t memory() const { return config_.memory; }
   const TurnWork& last_turn() const { return budget_.last_turn(); }
   StatusReply Status() const;
@@ -181,11 +195,12 @@ class Node {
   LostSessions TakeLostSessions();
 
   // For checkpoints (registry/replica/checkpoint.cc), between two turns. False
-  // while a snapshot is taken, while what an ended session held is freed, and
-  // while entries or changes wait for the next turn.
+  // while a snapshot is taken, while what an ended session held is freed, while
+  // entries or changes wait for the next turn, and while entries are read back.
   bool CanBeSaved() const {
     return !snapshots_.taking().has_value() && !state_.snapshotting() &&
-           !state_.freeing() && !history().busy() && !HasUnapplied();
+           !state_.freeing() && !history().busy() && !HasUnapplied() &&
+           !raft_.NeedsEvictedEntries();
   }
   // Applies the log up to `through`, for a node that is to go on from there.
   void CatchUp(raft::Index through);
@@ -201,6 +216,7 @@ class Node {
       catch_up_log_, load_);
     messages_.EachField(f);
     f(backlog_, reads_put_off_, ended_lives_, removals_);
+    if (f.layout() >= 3) f(behind_since_, large_command_at_);
   }
 
  private:
@@ -278,12 +294,13 @@ class Node {
   void FreeEnded();
   bool HasWorkLeft() const;
   bool HasUnapplied() const { return state_.applied() < raft_.commit(); }
+  // Whether the next entry must wait for the snapshot, or for the disk.
+  bool ApplyingWaits() const {
+    return WaitsForSnapshot() ||
+           raft_.FindEntry(state_.applied() + 1) == nullptr;
+  }
   void AddNonzeroCounters(StatusReply* status) const;
   bool is_leader() const { return role_ == raft::Role::kLeader; }
-  // Its state may be outdated, so the leader serves reads and watches better.
-  bool IsStalledFollower() const {
-    return !is_leader() && raft_.stall() != raft::Stall::kNone;
-  }
   // It has left the cluster, or was not let in yet.
   bool IsOutside() const {
     return raft_.members().Find(config_.raft.self) == nullptr;
@@ -358,6 +375,8 @@ class Node {
   void NoteLeader();
 
   // node_room.cc: a disk, or a memory, that is full.
+  Room RoomOfQuorum() const;
+  void ReportRoom(Effects* effects);
   void OnRoomTried(const RoomTried& tried, Effects* effects);
   MemoryLimits::Use memory_use() const {
     return {raft_.members(), state_.memory(), load_.record_growth()};
@@ -387,6 +406,18 @@ class Node {
   void OnChangeRefused(const raft::ChangeRefused& refused, Effects* effects);
   void AnswerChanges(Effects* effects);
 
+  // node_log.cc: a Raft log that is long, or not applied.
+  LogView log_view() const;
+  bool LogIsFull() const { return IsLogFull(log_view()); }
+  // The node then counts as short of disk space, which is the usual cause.
+  bool CannotFreeLog() const { return snapshots_.failed() && LogIsFull(); }
+  bool IsBehind() const;
+  raft::LogUse EndTurnOfLog(Effects* effects);
+  void SpaceLargeCommand(size_t bytes);
+  bool Withholds(const raft::Message& message) const;
+  raft::Time NextHandOver() const;
+  void HandOverIfLogIsFull(Effects* effects);
+
   // node_snapshots.cc: taking snapshots, and going on from one.
   void GoOnWithSnapshot(Effects* effects);
   // Whether so many old copies wait for the disk that the state must not
@@ -398,16 +429,9 @@ class Node {
   bool OutrunsSnapshot(size_t command_bytes) const;
   // Never() unless all new commands wait for the snapshot now.
   raft::Time SnapshotHoldEnd() const;
-  LogMemory::View log_view() const {
-    return {config_, raft_, state_, snapshots_, UnusedMemory()};
-  }
-  bool LogIsFull() const { return log_memory_.IsFull(log_view()); }
-  // The node then counts as short of disk space, which is the usual cause.
-  bool CannotFreeLog() const { return snapshots_.failed() && LogIsFull(); }
-  void ReportRoom(Effects* effects);
-  bool Withholds(const raft::Message& message) const;
-  raft::Time NextHandOver() const;
-  void HandOverIfLogIsFull(Effects* effects);
+  bool SnapshotDelaysNewLeader() const;
+  bool SnapshotIsSuperseded() const;
+  void OnStoreSnapshot(raft::StoreSnapshot* store, Effects* effects);
   void BeginSnapshotIfDue(Effects* effects);
   void OnSnapshotWritten(const SnapshotWritten& written, Effects* effects);
   void OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects);
@@ -476,7 +500,10 @@ class Node {
 
   uint64_t applied_in_turn_ = 0;  // entries, for LegacyFreeEnded
   SnapshotTaker snapshots_;
-  LogMemory log_memory_;
+  Withholding withholding_;
+  // When applying first had to wait, unless the node has caught up since.
+  raft::Time behind_since_ = raft::Time::Never();
+  raft::Time large_command_at_;  // the earliest; see SlowsLargeCommands
   raft::Time hand_over_at_;  // the earliest attempt during this snapshot
   Backups backups_;
   std::shared_ptr<LoadedState> offered_;  // while raft_ is told of it

@@ -70,8 +70,7 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
   };
   const bool accounts_pending =
       batch_changes_accounts_ || accounts_seen_ > state_.applied();
-  const Room room =
-      room_ == Room::kEnough && CannotFreeLog() ? Room::kShort : room_;
+  const Room room = RoomOfQuorum();
   const Admission::View view{
       config_, raft_, state_, access_, messages_.clock(), load_, memory_, room,
       leases_.leading(), now_, accounts_pending};
@@ -112,6 +111,7 @@ void Node::OnCommand(ConnectionId connection, uint64_t request,
   batch_changes_accounts_ |=
       command.by != Revision() &&
       std::holds_alternative<ChangeAccount>(command.operation);
+  SpaceLargeCommand(body.command.size());
   PendingLoad::Share load =
       load_.Add(state_, command, candidate.payload.size(), candidate.growth);
   batch_.push_back({connection, request, std::move(command), std::move(load)});
@@ -194,8 +194,8 @@ void Node::OnCommitted(raft::Index through, Effects* effects) {
 // index waits for it.
 void Node::ApplyThrough(raft::Index through, Effects* effects) {
   while (state_.applied() < through && budget_.Has(Job::kApply) &&
-         !WaitsForSnapshot()) {
-    const raft::Entry& entry = raft_.entry(state_.applied() + 1);
+         !ApplyingWaits()) {
+    const raft::Entry& entry = *raft_.FindEntry(state_.applied() + 1);
     if (entry.index == accounts_seen_) watches_.WakeAll();
     const ConnectionId connection =
         !pending_.empty() && entry.index == pending_first_

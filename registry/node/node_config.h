@@ -28,7 +28,7 @@ inline constexpr size_t kWatchersMax = 1 << 16;
 // to twice kSnapshotEveryBytes. So a node that is restarted has little to apply
 // before it can lead, and the disk writes no more for snapshots than for the
 // log. The disk keeps the log between the last two, for a snapshot that is
-// found corrupt; the memory keeps less (kept_log.h).
+// found corrupt; the memory keeps less (raft/raft_cache.cc).
 //
 // A node at rest takes a snapshot sooner: see SnapshotTaker::IsDueAtRest.
 //
@@ -37,10 +37,11 @@ inline constexpr size_t kWatchersMax = 1 << 16;
 // more than a fraction of a second.
 inline constexpr uint64_t kSnapshotEveryBytes = 64 << 20;
 inline constexpr uint64_t kSnapshotSoonestBytes = 32 << 20;
-// The size of the in-memory Raft log, in multiples of Limits::snapshot_bytes.
-// The next snapshot starts after at most twice that size, and the entries of
-// the previous snapshot stay in memory until then.
+// The size of the Raft log's cache, in multiples of Limits::snapshot_bytes. The
+// next snapshot starts after at most twice that size, and more entries arrive
+// while it is written.
 inline constexpr uint64_t kLogShare = 4;
+static_assert(kLogShare * kSnapshotEveryBytes == raft::kCacheBytesMax);
 // Each sync of the Raft log takes at least this much disk space, however small
 // its entries are.
 inline constexpr uint64_t kSyncBytesMin = 4096;
@@ -169,6 +170,8 @@ struct NodeConfig {
   bool lease_only = false;
   uint64_t memory = 0;       // as MemberMemory has it, of this node
   uint64_t wal_records = 0;  // on the disk at the start; at least one per sync
+  // The newest entry that changes accounts, if the log is long at the start.
+  Revision account_change;
   Limits limits;
 };
 

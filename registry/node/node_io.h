@@ -164,7 +164,7 @@ struct Event
                    RoomTried, StateMarksReceived, raft::Founded,
                    raft::PeerOpened, MemberMemory, ClientKnown, AdminSecret,
                    raft::ChangeMembers, raft::PeerUnenrolled, ClockReading,
-                   OutputFull, PeerLife, OutputReserve> {
+                   OutputFull, PeerLife, OutputReserve, raft::EntriesRead> {
   RAREGISTRY_DECLARE_VARIANT(Event);
 };
 
@@ -240,15 +240,16 @@ struct StateDiffers {
 };
 
 // The host's whole contract: Persists run in token order and losing one is a
-// crash; a Halt or StateDiffers is the end of the node; what is about snapshots
-// runs in order among itself; everything else may run whenever the host likes,
-// and losing any kind of Send, or a Reply, StoreSnapshot or ReleaseLog is
-// allowed.
+// crash; a Halt, LogUnreadable or StateDiffers is the end of the node; what is
+// about snapshots runs in order among itself; everything else may run whenever
+// the host likes, and losing any kind of Send, or a Reply, StoreSnapshot or
+// ReleaseLog is allowed.
 struct Effect
     : std::variant<raft::Persist, raft::Send, Reply, raft::Probe, raft::Halt,
                    WriteSnapshot, AbandonSnapshot, raft::ReadSnapshot,
                    raft::StoreSnapshot, ReleaseLog, raft::MembersChanged,
-                   SendStateMarks, StateDiffers, SendClockReading> {
+                   SendStateMarks, StateDiffers, SendClockReading,
+                   raft::ReadEntries, raft::LogUnreadable> {
   RAREGISTRY_DECLARE_VARIANT(Effect);
 };
 using Effects = std::vector<Effect>;

@@ -6,10 +6,10 @@
 // and it is kept for what makes room and for what ends by itself.
 //
 // A leader that is short of room hands over if a majority has room
-// (Raft::HandsOverForSpace), and otherwise refuses what grows. A follower that
-// is short of room goes on as long as its log takes anything; then it falls
-// silent, as one whose disk has stopped, without harm to what it had
-// acknowledged, and the others get on.
+// (Raft::HandsOverForSpace), and otherwise refuses what grows. So does a leader
+// whose followers leave no majority with room. A follower that is short of room
+// goes on as long as its log takes anything; then it falls silent, as one whose
+// disk has stopped, without harm to what it had acknowledged.
 #include <algorithm>
 #include <utility>
 
@@ -39,6 +39,13 @@ void Node::FreeMemoryForSnapshot() {
   const uint64_t limit = memory_.LimitOf(config_.raft.self);
   if (limit == 0 || history().bytes() == 0) return;
   if (state_.memory() + history().bytes() > limit / 2) FollowState();
+}
+
+Room Node::RoomOfQuorum() const {
+  if (room_ != Room::kEnough) return room_;
+  return CannotFreeLog() || raft_.QuorumIsUnder(raft::kShortOfRoom)
+             ? Room::kShort
+             : Room::kEnough;
 }
 
 void Node::ReportRoom(Effects* effects) {
@@ -82,6 +89,8 @@ void Node::OnRoomTried(const RoomTried& tried, Effects* effects) {
 // disk: if the newest is found damaged at a boot, the two give the same state.
 // On a full disk that caution is given up; the log in memory stays as it is.
 void Node::ReleaseLogTo(raft::Index newest, Effects* effects) {
+  // A snapshot from the leader can cover entries that are still to be applied.
+  if (behavior().reads_log_back()) newest = std::min(newest, state_.applied());
   if (newest > raft::Index(0)) effects->emplace_back(ReleaseLog{newest});
 }
 

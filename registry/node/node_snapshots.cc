@@ -42,12 +42,15 @@ void Node::GoOnWithSnapshot(Effects* effects) {
                          /*needed=*/HasUnapplied() || state_.freeing(),
                          is_leader());
   }
-  if (snapshots_.IsStuck(now_)) {
+  if (snapshots_.IsStuck(now_) || SnapshotDelaysNewLeader()) {
     ++counters_.snapshots_abandoned;
     if (snapshots_.IsLastAttempt(is_leader())) {
       backups_.OnDiskTooSlow(effects);
     }
     snapshots_.OnAbandoned(config_.limits, &state_);
+    effects->emplace_back(AbandonSnapshot{});
+  } else if (snapshots_.NextDeadline() <= now_ && SnapshotIsSuperseded()) {
+    snapshots_.OnSuperseded(&state_);
     effects->emplace_back(AbandonSnapshot{});
   } else if (snapshots_.NextDeadline() <= now_) {
     WriteSnapshot write = snapshots_.TakeSlice(config_.limits, now_, &state_);
@@ -58,6 +61,40 @@ void Node::GoOnWithSnapshot(Effects* effects) {
   }
 }
 
+// A leader serves nobody until it has applied its first entry. Once that entry
+// is committed, the leader knows whether a follower can take over instead.
+bool Node::SnapshotDelaysNewLeader() const {
+  return behavior().reads_log_back() && is_leader() && !leases_.leading() &&
+         state_.snapshotting() && HasUnapplied() && WaitsForSnapshot() &&
+         raft_.TermAt(raft_.committable()) == term_ &&
+         !raft_.transfer_to().valid();
+}
+
+// A full disk may need this node's snapshot to make room for the leader's.
+bool Node::SnapshotIsSuperseded() const {
+  return snapshots_.IsReceiving(now_) && !is_leader() &&
+         room_ == Room::kEnough && !backups_.NeedSnapshot();
+}
+
+bool Node::DefersSnapshot() const {
+  // SnapshotDelaysNewLeader would abandon it.
+  const bool takes_over = behavior().reads_log_back() && is_leader() &&
+                          !leases_.leading() &&
+                          state_.applied() < raft_.committable();
+  return takes_over || SnapshotIsSuperseded() ||
+         AppliesBacklogFirst(log_view());
+}
+
+void Node::OnStoreSnapshot(raft::StoreSnapshot* store, Effects* effects) {
+  if (behavior().withholds_acknowledgments() &&
+      Withholding::BlocksReceiving(log_view())) {
+    return;
+  }
+  if (behavior().reads_log_back()) snapshots_.OnOffered(config_, now_);
+  FreeMemoryForSnapshot();
+  effects->emplace_back(std::move(*store));
+}
+
 raft::Time Node::SnapshotHoldEnd() const {
   if (!state_.snapshotting() || !is_leader()) return raft::Time::Never();
   const raft::Time end = snapshots_.HoldsCommandsUntil(
@@ -65,44 +102,17 @@ raft::Time Node::SnapshotHoldEnd() const {
   return end > now_ ? end : raft::Time::Never();
 }
 
-// The Raft log stays in memory until the snapshot is finished, so large
-// commands wait for a snapshot that lags. They wait for a hung disk only if the
-// log is full, and then small commands wait too.
+// Large commands wait for a snapshot that lags, because a leader cannot pause
+// applying them. They do not wait for a hung disk.
 bool Node::OutrunsSnapshot(size_t command_bytes) const {
   if (SnapshotHoldEnd() != raft::Time::Never()) return true;
-  if (is_leader() && LogIsFull()) return true;
+  if (behavior().withholds_acknowledgments() && is_leader() && LogIsFull()) {
+    return true;
+  }
   return command_bytes > limits().snapshot_slice_bytes / 4 && is_leader() &&
          state_.snapshotting() &&
          now_ < snapshots_.slice_begun_at() + config_.raft.election &&
          IsOutrun(limits(), snapshots_.Progress(limits()), UnusedMemory());
-}
-
-bool Node::Withholds(const raft::Message& message) const {
-  const auto* reply = std::get_if<raft::AppendReply>(&message);
-  return reply != nullptr && reply->accepted &&
-         log_memory_.WithholdsAcknowledgments(log_view());
-}
-
-// A short wait for a snapshot is cheaper than a transfer of leadership.
-raft::Time Node::NextHandOver() const {
-  return now_ + raft::Duration(10 * config_.raft.election.value());
-}
-
-// As a follower, this node would slow nobody. Each attempt pauses the writes,
-// but they wait anyway.
-void Node::HandOverIfLogIsFull(Effects* effects) {
-  if (!LogIsFull() || !snapshots_.taking() || !is_leader() ||
-      now_ < hand_over_at_ || raft_.transfer_to().valid()) {
-    return;
-  }
-  const bool somebody_keeps_up =
-      std::ranges::any_of(raft_.peers(), [this](const raft::Peer& peer) {
-        return peer.after == raft::Standing::kVoter && peer.follower.answered &&
-               peer.follower.progress.match() == raft_.last_index();
-      });
-  if (!somebody_keeps_up) return;
-  hand_over_at_ = NextHandOver();
-  RequestTransfer({.connection = kSelf}, effects);
 }
 
 void Node::BeginSnapshotIfDue(Effects* effects) {
@@ -116,6 +126,7 @@ void Node::BeginSnapshotIfDue(Effects* effects) {
   const bool due = snapshots_.IsDue(config_.limits, now_) &&
                    !snapshots_.IsInGap(config_, now_);
   if (!due && !early && !wanted) return;
+  if (!early && !backups_.NeedSnapshot() && DefersSnapshot()) return;
   if (early) {
     effects->emplace_back(raft::Probe{raft::ProbeId::kSnapshotToMakeRoom});
   }
@@ -147,15 +158,19 @@ void Node::OnSnapshotWritten(const SnapshotWritten& written, Effects* effects) {
   backups_.OnSnapshot(taken.last, effects);
   const raft::Index before = raft_.snapshot().index;
   if (before >= taken.last.index) return;  // one that was received covers more
-  const raft::Index forget =
-      std::min(ForgettableThrough(raft_, taken.last.index,
-                                  config_.limits.snapshot_bytes),
-               catch_up_log_.OnSnapshot(raft_, taken.last.index, now_));
-  StepRaft(raft::SnapshotTaken{.snapshot = taken.last, .forget = forget},
-           effects);
   // Up to the snapshot before: if this one is found damaged at a boot, that one
   // and the log give the same state.
-  ReleaseLogTo(room_ == Room::kEnough ? before : taken.last.index, effects);
+  raft::Index release = before;
+  raft::Index forget = catch_up_log_.OnSnapshot(raft_, taken.last.index, now_);
+  if (behavior().reads_log_back()) {
+    forget = release = std::min(forget, before);
+  } else {
+    forget = std::min(forget, ForgettableThrough(raft_, taken.last.index,
+                                                 limits().snapshot_bytes));
+  }
+  StepRaft(raft::SnapshotTaken{.snapshot = taken.last, .forget = forget},
+           effects);
+  ReleaseLogTo(room_ == Room::kEnough ? release : taken.last.index, effects);
 }
 
 void Node::OnSnapshotRead(const raft::SnapshotRead& read, Effects* effects) {

@@ -51,7 +51,9 @@ void Node::OnTransfer(ConnectionId connection, uint64_t request,
         {.error = Error::kUnavailable, .detail = std::string(kOverloaded)});
   }
   for (const raft::Peer& peer : raft_.peers()) {
-    if (peer.id == to && peer.follower.stalled && peer.follower.answered) {
+    const bool lags = peer.follower.stalled ||
+                      (peer.follower.pressure & raft::kLongBacklog) != 0;
+    if (peer.id == to && lags && peer.follower.answered) {
       return refuse({.error = Error::kUnavailable,
                      .detail = raft::ToString(to) + " has stalled"});
     }

@@ -14,7 +14,6 @@ namespace {
 constexpr uint64_t kPendingTurnsMax = 32;
 // Smaller commands are limited by their work alone.
 constexpr size_t kSmallCommandBytes = 256;
-constexpr size_t kLargeCommandBytes = 4 << 10;
 // A byte is copied into the log, to the followers, the state and the reply.
 constexpr uint64_t kCopiesOfAByte = 4;
 
@@ -99,6 +98,7 @@ PendingLoad::Share PendingLoad::Add(const StateMachine& state,
               });
   record_growth_ += share.record_growth;
   payload_bytes_ += share.payload_bytes;
+  if (payload_bytes <= kLargeCommandBytes) small_bytes_ += payload_bytes;
   work_ += share.work;
   return share;
 }
@@ -106,6 +106,9 @@ PendingLoad::Share PendingLoad::Add(const StateMachine& state,
 void PendingLoad::Remove(const Share& share) {
   record_growth_ -= share.record_growth;
   payload_bytes_ -= share.payload_bytes;
+  if (share.payload_bytes <= kLargeCommandBytes) {
+    small_bytes_ -= share.payload_bytes;
+  }
   work_ -= share.work;
   for (const Sent& sent : share.sent) {
     for (const uint64_t hash : {sent.recipient, sent.queue}) {

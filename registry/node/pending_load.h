@@ -15,6 +15,9 @@
 
 namespace raregistry::registry {
 
+// Larger commands may be slowed down, so that the others keep moving.
+inline constexpr size_t kLargeCommandBytes = 4 << 10;
+
 struct Recipient {
   std::string_view type;
   std::string_view key;
@@ -73,6 +76,8 @@ class PendingLoad {
                bool reserve_open, uint64_t uncommitted_bytes_max) const;
   // An estimate of the old values that the commands copy for a snapshot.
   uint64_t CopiedBytes() const;
+  // The payloads of the commands that are not large.
+  uint64_t small_bytes() const { return small_bytes_; }
   uint64_t record_growth() const { return record_growth_; }
   uint64_t BytesFor(Recipient to) const;
   uint64_t BytesInQueueOf(Recipient to, const ActorMessage& like) const;
@@ -80,6 +85,7 @@ class PendingLoad {
   template <typename F>
   void EachField(F& f) {  // for checkpoints
     f(record_growth_, payload_bytes_, work_, message_bytes_);
+    if (f.layout() >= 3) f(small_bytes_);
   }
 
  private:
@@ -87,6 +93,7 @@ class PendingLoad {
 
   uint64_t record_growth_ = 0;
   uint64_t payload_bytes_ = 0;
+  uint64_t small_bytes_ = 0;
   uint64_t work_ = 0;
   // By recipient and by queue. Nothing depends on its order.
   absl::flat_hash_map<uint64_t, uint64_t> message_bytes_;

@@ -82,7 +82,9 @@ class PendingReads {
   bool HasDue(raft::Index applied) const {
     return !ready_.empty() && ready_.begin()->first <= applied;
   }
-  // Removes the group of reads with the lowest index. Requires HasDue.
+  // Whether any read waits for its index to be applied.
+  bool AwaitsIndex() const { return !ready_.empty(); }
+  // Removes the group of reads with the lowest index. Requires AwaitsIndex.
   std::vector<Read> TakeDue();
   // Removes the keep-alives that are held, or wait for an index to be applied.
   std::vector<Read> TakeKeepAlives();

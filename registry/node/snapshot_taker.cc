@@ -33,6 +33,11 @@ SnapshotProgress SnapshotTaker::Progress(const Limits& limits) const {
           .may_surge = behavior_.hurries_outrun_snapshots()};
 }
 
+void SnapshotTaker::OnOffered(const NodeConfig& config, raft::Time now) {
+  receives_until_ =
+      now + raft::Duration(kRetakePauseMin * config.raft.election.value());
+}
+
 bool SnapshotTaker::CanBegin(const raft::Raft& raft,
                              const StateMachine& state) const {
   // Skipping the registrations of ended sessions would take long.
@@ -83,7 +88,7 @@ WriteSnapshot SnapshotTaker::Begin(const NodeConfig& config,
     retake_at_ =
         now + raft::Duration(retake_pause_ * config.raft.election.value());
   }
-  bytes_applied_ = 0;
+  bytes_covered_ = std::exchange(bytes_applied_, 0);
   syncs_ = 0;
   bytes_taken_ = 0;
   full_speed_ = false;
@@ -164,8 +169,16 @@ raft::Time SnapshotTaker::HoldsCommandsUntil(const NodeConfig& config,
 void SnapshotTaker::OnAbandoned(const Limits& limits, StateMachine* state) {
   const uint32_t earlier = abandoned_;
   OnFailed(limits, state);
-  abandon_at_ = raft::Time::Never();
+  slice_at_ = abandon_at_ = raft::Time::Never();
   abandoned_ = earlier + 1;
+}
+
+// If the leader's snapshot does not arrive after all, this one is due again.
+void SnapshotTaker::OnSuperseded(StateMachine* state) {
+  taking_.reset();
+  slice_at_ = raft::Time::Never();
+  state->AbandonSnapshot();
+  bytes_applied_ += bytes_covered_;
 }
 
 void SnapshotTaker::OnFinished() {
@@ -189,6 +202,7 @@ void SnapshotTaker::OnFailed(const Limits& limits, StateMachine* state) {
 void SnapshotTaker::OnInstalled(uint64_t snapshot_bytes) {
   taking_.reset();
   slice_at_ = raft::Time::Never();
+  receives_until_ = raft::Time();
   last_bytes_ = snapshot_bytes;
   bytes_applied_ = 0;
   syncs_ = 0;

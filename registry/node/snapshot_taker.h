@@ -38,6 +38,10 @@ class SnapshotTaker {
   }
   void OnRead(raft::Time now) { active_at_ = now; }
   void OnCommitted(raft::Time now) { committed_at_ = active_at_ = now; }
+  // A piece of the leader's snapshot has arrived.
+  void OnOffered(const NodeConfig& config, raft::Time now);
+  // Whether such pieces keep arriving, so that an own snapshot is useless.
+  bool IsReceiving(raft::Time now) const { return now < receives_until_; }
   bool CanBegin(const raft::Raft& raft, const StateMachine& state) const;
   // Whether the Raft log has grown enough, or an unreadable snapshot is to be
   // replaced.
@@ -79,6 +83,7 @@ class SnapshotTaker {
   void OnFinished();
   void OnFailed(const Limits& limits, StateMachine* state);
   void OnAbandoned(const Limits& limits, StateMachine* state);
+  void OnSuperseded(StateMachine* state);     // Only between two slices.
   void OnInstalled(uint64_t snapshot_bytes);  // another node's snapshot
 
   // The outcomes of reading a stored snapshot.
@@ -92,14 +97,15 @@ class SnapshotTaker {
   raft::Time slice_begun_at() const { return slice_begun_at_; }
   SnapshotProgress Progress(const Limits& limits) const;
 
-  // No checkpoint is saved during a snapshot, so taking_ and full_speed_ are
-  // omitted.
+  // No checkpoint is saved during a snapshot, so taking_, full_speed_ and
+  // bytes_covered_ are omitted.
   template <typename F>
   void EachField(F& f) {
     f(bytes_applied_, slice_begun_at_, slice_at_, bytes_taken_, last_bytes_,
       unreadable_, retake_at_, retake_pause_, active_at_, committed_at_,
       failed_, abandoned_);
     if (f.layout() >= 2) f(syncs_, syncs_in_gap_);
+    if (f.layout() >= 3) f(receives_until_);
   }
 
  private:
@@ -116,13 +122,15 @@ class SnapshotTaker {
   raft::Time slice_begun_at_;
   raft::Time active_at_;  // the last read or commit
   raft::Time committed_at_;
+  raft::Time receives_until_;
   bool full_speed_ = false;
   raft::Time slice_at_ = raft::Time::Never();
   bool hurries_ = false;  // because of its backlog
   raft::Time abandon_at_ = raft::Time::Never();
   uint32_t abandoned_ = 0;  // snapshots since the last one that was finished
   uint64_t bytes_taken_ = 0;
-  uint64_t last_bytes_;  // of the last snapshot that was taken or loaded
+  uint64_t bytes_covered_ = 0;  // `bytes_applied_` when this snapshot began
+  uint64_t last_bytes_;         // of the last snapshot that was taken or loaded
   bool unreadable_ = false;
   bool failed_ = false;   // the last snapshot
   raft::Time retake_at_;  // the earliest time to replace an unreadable snapshot

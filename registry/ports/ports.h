@@ -18,7 +18,8 @@
 
 namespace raregistry::registry {
 
-// kWal runs the log's writes in token order. kBulk runs the work on snapshots.
+// kWal runs the log's writes in token order, and its reads. kBulk runs the work
+// on snapshots.
 enum class DiskLane : uint8_t { kWal = 0, kBulk = 1 };
 
 // The result of a job in the WAL lane, in addition to its status.

@@ -379,6 +379,22 @@ void TraceWriter::WalDone(uint64_t job, const absl::Status& status,
   Append();
 }
 
+void TraceWriter::ReadDone(uint64_t job, const absl::Status& status,
+                           const std::vector<raft::EntriesRead>& reads) {
+  if (sink_ == nullptr) return;
+  wire::TraceReadDone* done = record_.mutable_read_done();
+  done->Clear();
+  done->set_job(job);
+  done->set_code(static_cast<uint32_t>(status.code()));
+  done->set_message(std::string(status.message()));
+  for (const raft::EntriesRead& read : reads) {
+    wire::TraceReadDone::Range* range = done->add_ranges();
+    SetEntryId(read.asked.after, range->mutable_after());
+    range->set_count(read.piece == nullptr ? 0 : read.piece->size());
+  }
+  Append();
+}
+
 void TraceWriter::TurnEnd() {
   if (sink_ == nullptr || recorder_) return;
   record_.set_turn_end(true);

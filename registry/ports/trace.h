@@ -19,6 +19,7 @@
 #include <functional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
@@ -89,6 +90,8 @@ class TraceWriter {
                const WalResult& result);
   void BulkDone(uint64_t job, const absl::Status& status,
                 const BulkResult& result);
+  void ReadDone(uint64_t job, const absl::Status& status,
+                const std::vector<raft::EntriesRead>& reads);
   void TurnEnd();
   void HandOver(raft::NodeId to);
   void AdminSecret(const std::string& sha256);

@@ -62,6 +62,8 @@ inline constexpr Spec kFramesRefused{.name = "frames_refused."};
 inline constexpr Spec kHandshakesTimedOut{.name = "handshakes_timed_out"};
 inline constexpr Spec kKeepAlives{.name = "keep_alives"};
 inline constexpr Spec kLeaderships{.name = "leaderships"};
+inline constexpr Spec kLogReadsFailed{.name = "log_reads_failed",
+                                      .omit_zero = true};
 inline constexpr Spec kLogReleases{.name = "log_releases"};
 inline constexpr Spec kLogReleasesFailed{.name = "log_releases_failed"};
 inline constexpr Spec kMajorityStalled{.name = "majority_stalled",
@@ -210,15 +212,22 @@ inline constexpr Spec kSnapshotsAbandoned{
     .help =
         "The number of snapshots that were given up, because writes waited too "
         "long for them."};
+inline constexpr Spec kLogReads{
+    .name = "log_reads",
+    .omit_zero = true,
+    .metric = "raregistry_log_reads_total",
+    .type = "counter",
+    .help =
+        "The number of pieces of the Raft log that were read back from the "
+        "disk, because they had left the memory."};
 inline constexpr Spec kWaitsForMemory{
     .name = "waits_for_memory",
     .omit_zero = true,
     .metric = "raregistry_waits_for_memory",
     .type = "gauge",
     .help =
-        "Whether this follower delays its acknowledgments, because its Raft "
-        "log "
-        "grows faster than snapshots free it."};
+        "Whether this follower has paused applying entries, because its "
+        "snapshot cannot keep up with the writes."};
 inline constexpr Spec kStatesDisputed{
     .name = "states_disputed",
     .metric = "raregistry_states_disputed",

@@ -1,6 +1,7 @@
 #include "registry/recovery/survivor.h"
 
 #include <algorithm>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -115,9 +116,10 @@ absl::StatusOr<Survivor> ReadSurvivor(Vfs* vfs, const std::string& dir) {
       raft::storage::ReadDiskRecord(vfs, dir);
   if (!disk.ok()) return disk.status();
   const WalOwner owner{.cluster = identity->cluster, .node = identity->node};
-  absl::StatusOr<raft::storage::RecoveredWal> wal =
-      raft::storage::RecoverWal(vfs, absl::StrCat(dir, "/wal"), owner, dir,
-                                raft::storage::CorruptEnd::kDrop);
+  const std::string wal_dir = absl::StrCat(dir, "/wal");
+  absl::StatusOr<raft::storage::RecoveredWal> wal = raft::storage::RecoverWal(
+      vfs, wal_dir, owner, dir, raft::storage::CorruptEnd::kDrop,
+      /*bytes_max=*/0);
   if (!wal.ok()) return wal.status();
 
   Survivor survivor{.identity = *std::move(identity),
@@ -157,11 +159,16 @@ absl::StatusOr<Survivor> ReadSurvivor(Vfs* vfs, const std::string& dir) {
       survivor.members = raft::DecodeMembership(entry.payload.view())
                              .value_or(survivor.members);
     }
-    if (entry.index <= survivor.state.applied()) continue;
-    survivor.state.Apply(entry);
-    survivor.state.FreeEnded(UINT64_MAX);
-    survivor.last = {.index = entry.index, .term = entry.term};
   }
+  const absl::Status applied = raft::storage::ForEachEntry(
+      std::bind_front(&raft::storage::LogIndex::Read, &wal->log.index, vfs,
+                      wal_dir),
+      snapshot.index, wal->log.state.last_index, [&](const raft::Entry& entry) {
+        survivor.state.Apply(entry);
+        survivor.state.FreeEnded(UINT64_MAX);
+        survivor.last = {.index = entry.index, .term = entry.term};
+      });
+  if (!applied.ok()) return applied;
   return survivor;
 }
 

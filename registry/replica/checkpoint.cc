@@ -11,6 +11,7 @@
 //   - before the names of ended sessions are freed, because a loaded state has
 //     no such names;
 //   - before the cluster is founded;
+//   - while evicted entries are read back, or are not committed yet;
 //   - if it is too large for the recorder, as after a start, when the whole
 //     Raft log counts as uncommitted.
 //
@@ -21,6 +22,7 @@
 // Every class that holds a part of a replica lists its fields in EachField. The
 // simulator detects a missing field, because replays then diverge. FORMAT.md
 // explains how to add or remove a field.
+#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -61,8 +63,10 @@ void Replica::SaveCheckpoint(size_t bytes_max) {
   const raft::StateDigest digest = node_.state().digest();
   wire::TraceCheckpoint checkpoint;
   checkpoint.set_time(now_.micros());
-  checkpoint.set_base(node_.raft().base().index.value());
-  checkpoint.set_base_term(node_.raft().base().term.value());
+  const raft::Index base =
+      std::min(node_.raft().evicted(), node_.raft().snapshot().index);
+  checkpoint.set_base(base.value());
+  checkpoint.set_base_term(node_.raft().TermAt(base).value());
   checkpoint.set_snapshot(node_.raft().snapshot().index.value());
   checkpoint.set_commit(node_.raft().commit().value());
   checkpoint.set_applied(node_.state().applied().value());

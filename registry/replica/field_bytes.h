@@ -26,7 +26,7 @@
 namespace raregistry::registry {
 
 // The layout that this build writes. It also reads all layouts from 1.
-inline constexpr uint32_t kCheckpointLayout = 2;
+inline constexpr uint32_t kCheckpointLayout = 3;
 
 namespace field_bytes {
 

@@ -1,6 +1,7 @@
 #include "registry/replica/intake.h"
 
 #include <algorithm>
+#include <utility>
 #include <variant>
 
 #include "registry/protocol/counters.h"
@@ -30,7 +31,7 @@ Intake::Verdict Intake::Offer(const ClientReceived& received,
       command == nullptr ? others_.ready() : HasCommandFor(node);
   if (!others_first && !queue.Has(received.connection) &&
       !queue.paused(received.connection) && node.TakesRequests() &&
-      (command == nullptr || (link_room_ > 0 && node.HasRoomFor(size)))) {
+      (command == nullptr || HasRoomFor(size, node))) {
     if (command != nullptr) UseLinkRoom(received);
     return Verdict::kPass;
   }
@@ -46,27 +47,51 @@ Intake::Verdict Intake::Offer(const ClientReceived& received,
   return Verdict::kQueued;
 }
 
+bool Intake::HasRoomFor(size_t command_bytes, const Node& node) const {
+  const bool fits_links =
+      command_bytes > kLargeCommandBytes
+          ? link_room_.any > 0 && link_room_.large > 0
+          : link_room_.any > 0 || node.LetsSmallCommandPass();
+  return fits_links && node.HasRoomFor(command_bytes);
+}
+
+// A large command for which there is no room must not hold up small ones.
+std::optional<ConnectionId> Intake::NextCommand(const Node& node) const {
+  constexpr size_t kOvertakenMax = 256;
+  const bool overtakes = node.behavior().paces_large_commands();
+  bool first = true;
+  return commands_.Find(
+      overtakes ? kOvertakenMax : 1, [&](const ClientReceived& received) {
+        const size_t size =
+            std::get<CommandRequest>(received.request.body).command.size();
+        return (std::exchange(first, false) || size <= kLargeCommandBytes) &&
+               HasRoomFor(size, node);
+      });
+}
+
 bool Intake::HasCommandFor(const Node& node) const {
-  if (!commands_.ready() || link_room_ == 0) return false;
-  const auto& body = commands_.front().request.body;
-  return node.HasRoomFor(std::get<CommandRequest>(body).command.size());
+  return NextCommand(node).has_value();
 }
 
 void Intake::UseLinkRoom(const ClientReceived& received) {
   const uint64_t bytes =
       std::get<CommandRequest>(received.request.body).command.size() +
       raft::kEntryOverheadBytes;
-  link_room_ -= std::min(link_room_, bytes);
+  link_room_.any -= std::min(link_room_.any, bytes);
+  if (bytes > kLargeCommandBytes + raft::kEntryOverheadBytes) {
+    link_room_.large -= std::min(link_room_.large, bytes);
+  }
 }
 
 // The two queues take turns.
 std::optional<ClientReceived> Intake::Take(const Node& node) {
   if (size() == 0 || !node.TakesRequests()) return std::nullopt;
-  const bool has_command = HasCommandFor(node);
+  const std::optional<ConnectionId> next = NextCommand(node);
   command_next_ = !command_next_;
-  if (has_command && (command_next_ || !others_.ready())) {
-    UseLinkRoom(commands_.front());
-    return commands_.Pop();
+  if (next.has_value() && (command_next_ || !others_.ready())) {
+    ClientReceived command = commands_.PopOf(*next);
+    UseLinkRoom(command);
+    return command;
   }
   if (others_.ready()) return others_.Pop();
   return std::nullopt;

@@ -13,6 +13,13 @@
 
 namespace raregistry::registry {
 
+// The bytes of further commands that the links to the followers can take. Any
+// room admits one command.
+struct LinkRoom {
+  uint64_t any = UINT64_MAX;
+  uint64_t large = UINT64_MAX;  // A large command needs both.
+};
+
 class Intake {
  public:
   enum class Verdict : uint8_t { kPass, kQueued, kRefused };
@@ -24,11 +31,12 @@ class Intake {
   bool IsReady(const Node& node) const {
     return others_.ready() || HasCommandFor(node);
   }
-  // Limits the bytes of further commands. Any room admits one command. On a
-  // slow link, commands thus wait here, where clients take turns and a retry
+  // On a slow link, commands wait here, where clients take turns and a retry
   // replaces its original, rather than in the Raft log.
-  void SetLinkRoom(uint64_t bytes) { link_room_ = bytes; }
-  bool WaitsForLinks() const { return link_room_ == 0 && commands_.ready(); }
+  void SetLinkRoom(LinkRoom room) { link_room_ = room; }
+  bool WaitsForLinks() const {
+    return (link_room_.any == 0 || link_room_.large == 0) && commands_.ready();
+  }
   // A short command can have a long response, so the commands of a client with
   // many unread responses wait.
   void OnOutput(const OutputFull& output);
@@ -45,6 +53,8 @@ class Intake {
   }
 
  private:
+  std::optional<ConnectionId> NextCommand(const Node& node) const;
+  bool HasRoomFor(size_t command_bytes, const Node& node) const;
   bool HasCommandFor(const Node& node) const;
   void UseLinkRoom(const ClientReceived& received);
 
@@ -54,7 +64,7 @@ class Intake {
   bool command_next_ = false;
   uint64_t queued_ = 0;  // requests, ever
   uint64_t refused_ = 0;
-  uint64_t link_room_ = UINT64_MAX;  // set again right after a checkpoint
+  LinkRoom link_room_;  // set again right after a checkpoint
 };
 
 }  // namespace raregistry::registry

@@ -11,6 +11,12 @@ namespace {
 constexpr raft::Duration kRatePeriod = raft::Millis(50);
 constexpr raft::Duration kCongestionLasts = raft::Millis(2'000);
 constexpr raft::Duration kPeerPollMin = raft::Millis(1);
+constexpr raft::Duration kRecentPeriod = raft::Millis(500);
+// A link counts as narrow for a while if its queue has not drained for some
+// time, unless it has recently taken many bytes.
+constexpr raft::Duration kNarrowAfter = raft::Millis(100);
+constexpr raft::Duration kNarrowLasts = raft::Millis(5'000);
+constexpr uint64_t kNarrowBytesMax = 1 << 20;
 
 }  // namespace
 
@@ -20,6 +26,7 @@ void PeerOutput::OnSent(uint64_t added, uint64_t queued, raft::Time now) {
     taken_ = 0;
     period_end_ = now + kRatePeriod;
   }
+  Measure(std::max(queued_ + added, queued) - queued, queued <= added, now);
   if (queued < queued_ + added) {
     taken_ += queued_ + added - queued;
     advanced_at_ = now;
@@ -34,6 +41,21 @@ void PeerOutput::OnSent(uint64_t added, uint64_t queued, raft::Time now) {
   }
 }
 
+void PeerOutput::Measure(uint64_t taken, bool drained, raft::Time now) {
+  if (now >= recent_end_) {
+    recent_before_ = now < recent_end_ + kRecentPeriod ? recent_ : 0;
+    recent_ = 0;
+    recent_end_ = now + kRecentPeriod;
+  }
+  recent_ += taken;
+  if (drained || drained_at_ == raft::Time()) drained_at_ = now;
+  if (recent() >= kNarrowBytesMax) {
+    narrow_until_ = raft::Time();
+  } else if (now >= drained_at_ + kNarrowAfter) {
+    narrow_until_ = now + kNarrowLasts;
+  }
+}
+
 // The transport writes after the turn, so a fast link is free again at once. A
 // link that does not advance is polled less and less often.
 raft::Time PeerOutput::NextPoll() const {
@@ -45,6 +67,17 @@ raft::Time PeerOutput::NextPoll() const {
 uint64_t PeerOutput::RoomForEntries(raft::Time now) const {
   if (now >= congested_until_) return UINT64_MAX;
   return window() - std::min(window(), queued_ + held_bytes());
+}
+
+// Without room, IsBusy is true, so the queue is polled.
+uint64_t PeerOutput::RoomForLargeEntries(raft::Time now) const {
+  const uint64_t most =
+      IsNarrow(now) ? (window() + 1) / 2 : std::max(window(), recent() / 2);
+  return most - std::min(most, queued_ + held_bytes());
+}
+
+bool PeerOutput::KeepsUp() const {
+  return queued_ + held_bytes() <= 8 * recent();
 }
 
 void PeerOutput::Hold(ConnectionId flow, Frame frame) {

@@ -55,6 +55,14 @@ class PeerOutput {
   // The bytes of new entries that would not have to wait. It is UINT64_MAX
   // unless the network has recently been the bottleneck.
   uint64_t RoomForEntries(raft::Time now) const;
+  // Likewise for large commands. This room never exceeds what the network has
+  // taken in the last half second, because a link may be slow without having
+  // been the bottleneck yet.
+  uint64_t RoomForLargeEntries(raft::Time now) const;
+  // Whether bytes have recently had to wait, although few were taken.
+  bool IsNarrow(raft::Time now) const { return now < narrow_until_; }
+  // Whether the network would take all waiting bytes within a few seconds.
+  bool KeepsUp() const;
 
   // The unsent bytes that the kernel may take. Nothing can overtake them, but a
   // fast link needs them between two turns. They count as taken, so they must
@@ -76,10 +84,15 @@ class PeerOutput {
   void EachField(F& f) {  // for checkpoints
     f(held_, window_min_, queued_, taken_, taken_before_, period_end_, sent_at_,
       advanced_at_, congested_until_, polled_);
+    if (f.layout() >= 3) {
+      f(recent_, recent_before_, recent_end_, drained_at_, narrow_until_);
+    }
   }
 
  private:
   uint64_t window() const { return window_min_ + taken_ + taken_before_; }
+  uint64_t recent() const { return recent_ + recent_before_; }
+  void Measure(uint64_t taken, bool drained, raft::Time now);
 
   FairQueue<Frame> held_;
   uint64_t window_min_ = 0;
@@ -92,6 +105,12 @@ class PeerOutput {
   raft::Time advanced_at_;
   raft::Time congested_until_;
   bool polled_ = false;  // since bytes were last added
+  // Like `taken_`, in periods of half a second.
+  uint64_t recent_ = 0;
+  uint64_t recent_before_ = 0;
+  raft::Time recent_end_;
+  raft::Time drained_at_;  // when no earlier bytes were left in the queue
+  raft::Time narrow_until_;
 };
 
 }  // namespace raregistry::registry

@@ -55,6 +55,28 @@ raft::Time LastTime(const LastTurns& turns) {
   return raft::Time(Parse(last, &record) ? record.time() : 0);
 }
 
+// Moves the checkpoints' base back to the entries that `part` reads from the
+// disk, so that the recording includes those entries.
+void IncludeReads(std::string_view part,
+                  std::map<size_t, wire::TraceCheckpoint>* checkpoints) {
+  // The tag of this field has two bytes.
+  constexpr int kTag = wire::TraceRecord::kReadDoneFieldNumber << 3 | 2;
+  constexpr char kFirstByte = static_cast<char>(kTag | 0x80);
+  wire::TraceRecord record;
+  while (const std::optional<std::string_view> bytes = TakeRecord(&part)) {
+    if (!bytes->starts_with(kFirstByte) || !Parse(*bytes, &record)) continue;
+    for (const auto& range : record.read_done().ranges()) {
+      for (auto& [number, checkpoint] : *checkpoints) {
+        if (range.count() == 0 || range.after().index() >= checkpoint.base()) {
+          continue;
+        }
+        checkpoint.set_base(range.after().index());
+        checkpoint.set_base_term(range.after().term());
+      }
+    }
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<RecordingPrefix>> RecordingPrefix::Open(
@@ -81,6 +103,7 @@ absl::StatusOr<std::unique_ptr<RecordingPrefix>> RecordingPrefix::Open(
   const auto store =
       raft::storage::SnapshotStore::OpenToRead(vfs, data_dir, owner);
   for (size_t part = 0; part < turns.parts.size(); ++part) {
+    if (part > 0) IncludeReads(turns.parts[part - 1], &prefix->checkpoints_);
     std::string_view rest = turns.parts[part];
     if (!Parse(TakeRecord(&rest).value_or(""), &record) ||
         !record.has_checkpoint()) {
@@ -96,6 +119,7 @@ absl::StatusOr<std::unique_ptr<RecordingPrefix>> RecordingPrefix::Open(
     }
     prefix->checkpoints_[part] = record.checkpoint();
   }
+  IncludeReads(turns.parts.back(), &prefix->checkpoints_);
   prefix->end_ = LastTime(turns);
   return prefix;
 }
@@ -105,7 +129,7 @@ bool RecordingPrefix::Reaches(const wire::TraceCheckpoint& checkpoint) const {
          wal_.state().last_index >= Index(checkpoint.commit());
 }
 
-// The recording's log begins where the node's log began, if the disk still has
+// The recording's log begins at the checkpoint's base, if the disk still has
 // those entries. Otherwise it begins at the first index whose term is known.
 absl::StatusOr<raft::EntryId> RecordingPrefix::BaseFor(
     const wire::TraceCheckpoint& checkpoint) {

@@ -27,8 +27,8 @@ namespace raregistry::registry {
 struct SavedRecording {
   raft::Time begin;
   raft::Time end;
-  // Whether the recording's log goes as far back as the node's did. If not, a
-  // replay diverges when a follower needs the missing entries.
+  // Whether the recording has all entries that the node had in memory or read
+  // back. If not, a replay diverges when a follower needs the missing entries.
   bool whole_log = false;
   size_t first_part = 0;  // of LastTurns::parts
 };

@@ -10,6 +10,7 @@
 #include "raft/storage/format/disk_record.h"
 #include "registry/ports/trace.h"
 #include "registry/replica/replay_parts.h"
+#include "registry/replica/replayed_disk.h"
 #include "registry/replica/replica.h"
 #include "registry/replica/skipped_watches.h"
 #include "registry/replica/traced_limits.h"
@@ -203,7 +204,9 @@ class TraceRun::Player : public Transport, public DiskQueue {
         options, Ports{.transport = this, .disk = this}, std::move(boot), now_);
     if (!replica.ok()) return replica.status();
     replica_ = *std::move(replica);
+    disk_.TakeLog(replica_->node().raft());
     replica_->SetObserver([this](const Event& event, const Effects& effects) {
+      disk_.OnStep(replica_->node().raft(), effects);
       CompareStep(event, effects);
     });
     return recording_ && resume ? Resume(options) : absl::OkStatus();
@@ -223,6 +226,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
           std::string(status.message()) + " (release " + report_.release + ")");
     }
     if (!status.ok()) return status;
+    disk_.TakeLog(replica_->node().raft());
     if (OmitsHistory(checkpoint, replica_->node())) {
       watches_.emplace(&replica_->node(), options, checkpoint);
     }
@@ -314,6 +318,17 @@ class TraceRun::Player : public Transport, public DiskQueue {
         absl::Status(static_cast<absl::StatusCode>(done.code()),
                      done.message()),
         *std::move(result));
+  }
+
+  void FeedRead(const wire::TraceReadDone& done) {
+    if (!EndJob(DiskLane::kWal, done.job())) return;
+    auto pieces = disk_.PiecesOf(done, replica_->node().raft());
+    if (!pieces.has_value()) {
+      return Mismatch("the node read entries that the trace does not contain");
+    }
+    const auto code = static_cast<absl::StatusCode>(done.code());
+    replica_->OnReadDone(done.job(), absl::Status(code, done.message()),
+                         *std::move(pieces));
   }
 
   // Reads the record after record_ into ahead_, once; false: there is none.
@@ -454,6 +469,8 @@ class TraceRun::Player : public Transport, public DiskQueue {
         return;
       case Kind::kBulkDone:
         return FeedBulk(input.bulk_done());
+      case Kind::kReadDone:
+        return FeedRead(input.read_done());
       case Kind::kTime:
         return replica_->OnTime(raft::Time(input.time()));
       case Kind::kAccepted:
@@ -514,6 +531,7 @@ class TraceRun::Player : public Transport, public DiskQueue {
   raft::Time now_;
   std::string state_bytes_;                       // of the record that follows
   std::set<std::pair<DiskLane, uint64_t>> jobs_;  // in flight
+  ReplayedDisk disk_;
   std::unique_ptr<Replica> replica_;
   std::optional<SkippedWatches> watches_;  // if the checkpoint omits history
 };

@@ -77,7 +77,7 @@ class FactCollector {
                       raft_->TermAt(seen_.index) == seen_.term;
     const Index after = kept ? seen_.index : std::min(seen_.index, commit_);
     const Index end = std::max(raft_->stable_index(), raft_->commit());
-    for (Index i = std::max(after, raft_->base().index) + 1; i <= end; ++i) {
+    for (Index i = std::max(after, raft_->evicted()) + 1; i <= end; ++i) {
       const raft::Entry& entry = raft_->entry(i);
       raft::Digest digest;
       digest.Add(entry);

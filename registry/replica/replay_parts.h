@@ -21,6 +21,10 @@ class NoStorage : public raft::storage::Storage {
   absl::Status Release(raft::Index) override {
     return absl::UnimplementedError("a replay removes nothing");
   }
+  absl::StatusOr<std::vector<raft::Entry>> Read(raft::Index, raft::Index,
+                                                uint64_t) override {
+    return absl::UnimplementedError("a replay has no directory");
+  }
   absl::Status Seal() override { return Append({}); }
   bool more_to_release() const override { return false; }
   bool short_of_room() const override { return false; }

@@ -8,7 +8,6 @@
 #include "raft/base/check.h"
 #include "raft/storage/format/disk_record.h"
 #include "raft/storage/format/identity.h"
-#include "registry/node/kept_log.h"
 #include "registry/protocol/counters.h"
 #include "registry/replica/trace_header.h"
 
@@ -160,9 +159,9 @@ raft::Membership MembersAtFirst(const ReplicaOptions& options,
   return FirstMembers(members);
 }
 
-NodeConfig MakeNodeConfig(const ReplicaOptions& options,
-                          const raft::storage::Recovered& recovered,
+NodeConfig MakeNodeConfig(const ReplicaOptions& options, const BootState& boot,
                           const ReplicaFounding& founding) {
+  const raft::storage::Recovered& recovered = boot.opened.recovered;
   const raft::storage::Identity& identity = recovered.identity;
   return NodeConfig{
       .raft = {.self = identity.node,
@@ -180,14 +179,17 @@ NodeConfig MakeNodeConfig(const ReplicaOptions& options,
       .lease_only = options.lease_only,
       .memory = options.memory,
       .wal_records = recovered.records,
+      .account_change = boot.account_change,
       .limits = options.limits};
 }
 
-raft::Restored RestoredFrom(raft::storage::Recovered* recovered) {
+raft::Restored RestoredFrom(BootState* boot) {
+  raft::storage::Recovered* recovered = &boot->opened.recovered;
   raft::Restored restored{.term = recovered->term,
                           .vote = recovered->vote,
                           .log = std::move(recovered->log),
-                          .base = recovered->base};
+                          .base = recovered->base,
+                          .long_log = std::move(boot->long_log)};
   if (recovered->snapshot.has_value()) {
     restored.snapshot = recovered->snapshot->id.last;
     restored.members =
@@ -197,28 +199,6 @@ raft::Restored RestoredFrom(raft::storage::Recovered* recovered) {
   return restored;
 }
 
-// The state of the snapshot that `reader` is at the beginning of.
-absl::Status LoadSnapshot(const ReplicaOptions& options, const Ports& ports,
-                          raft::Time now, raft::storage::SnapshotReader* reader,
-                          BootState* boot) {
-  absl::StatusOr<LoadedState> loaded =
-      LoadState(reader, options.limits.leases_per_check, now,
-                TracesState(ports) ? &boot->state_bytes : nullptr);
-  if (!loaded.ok()) boot->state_bytes.clear();
-  // What the disk did, storage judges.
-  if (absl::IsDataLoss(loaded.status()) && !reader->damage().has_value() &&
-      !reader->unreadable()) {
-    const raft::storage::SnapshotHeader& header = reader->header();
-    return absl::DataLossError(absl::StrCat(
-        options.data_dir, "/snapshots: offset 0: the snapshot of index ",
-        header.id.last.index.value(), ": ", loaded.status().message(), ". ",
-        raft::storage::HowToComeBack(options.data_dir, header.owner.node)));
-  }
-  if (!loaded.ok()) return loaded.status();
-  boot->loaded = *std::move(loaded);
-  return absl::OkStatus();
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Replica>> Replica::Boot(
@@ -226,24 +206,9 @@ absl::StatusOr<std::unique_ptr<Replica>> Replica::Boot(
     const raft::storage::Warn& warn) {
   CHECK(ports.vfs != nullptr);
   if (absl::Status status = CheckOptions(options); !status.ok()) return status;
-  BootState boot;
-  raft::storage::StorageOptions storage = options.storage;
-  storage.understands = options.versions.understands;
-  const auto load = [&](raft::storage::SnapshotReader* reader) {
-    return LoadSnapshot(options, ports, now, reader, &boot);
-  };
-  absl::StatusOr<raft::storage::OpenResult> opened =
-      raft::storage::Open(ports.vfs, options.data_dir, storage, load, warn);
-  if (!opened.ok()) return opened.status();
-  boot.opened = *std::move(opened);
-  // Not in Start: a replay begins there, with the log that the member had.
-  raft::storage::Recovered& recovered = boot.opened.recovered;
-  if (recovered.snapshot.has_value()) {
-    ForgetCoveredLog(recovered.snapshot->id.last.index,
-                     options.limits.snapshot_bytes, &recovered.log,
-                     &recovered.base);
-  }
-  return Start(options, ports, std::move(boot), now);
+  absl::StatusOr<BootState> boot = LoadBootState(options, ports, now, warn);
+  if (!boot.ok()) return boot.status();
+  return Start(options, ports, *std::move(boot), now);
 }
 
 absl::StatusOr<std::unique_ptr<Replica>> Replica::Start(
@@ -264,8 +229,7 @@ Replica::Replica(const ReplicaOptions& options, const Ports& ports,
       now_(now),
       trace_(BeginTrace(options, ports, boot, now)),
       founding_(&options_, boot.opened.recovered),
-      node_(MakeNodeConfig(options, boot.opened.recovered, founding_),
-            RestoredFrom(&boot.opened.recovered),
+      node_(MakeNodeConfig(options, boot, founding_), RestoredFrom(&boot),
             boot.loaded.has_value()
                 ? *std::move(boot.loaded)
                 : LoadedState(options.limits.leases_per_check),
@@ -322,6 +286,11 @@ void Replica::OnWalDone(uint64_t job, absl::Status status, WalResult result) {
 
 void Replica::OnBulkDone(uint64_t job, absl::Status status, BulkResult result) {
   if (!halted()) disk_.OnBulkDone(job, std::move(status), std::move(result));
+}
+
+void Replica::OnReadDone(uint64_t job, const absl::Status& status,
+                         std::vector<raft::LogPiece> pieces) {
+  if (!halted()) disk_.OnReadDone(job, status, std::move(pieces));
 }
 
 void Replica::OnTurnEnd() {
@@ -472,6 +441,8 @@ void Replica::Perform(const Event& cause, Effect* effect) {
             if (!connections_.Postpone(read)) disk_.Do(read);
           },
           [this](raft::StoreSnapshot& store) { disk_.Store(std::move(store)); },
+          [this](raft::ReadEntries& read) { disk_.Read(read); },
+          [this](raft::LogUnreadable& unreadable) { Halt(unreadable); },
           [this](ReleaseLog& release) { disk_.Release(release); },
           [this](SendStateMarks& send) { connections_.QueueToPeer(send); },
           [this](SendClockReading& send) { connections_.QueueToPeer(send); },
@@ -513,6 +484,13 @@ void Replica::Halt(const raft::Halt& halt) {
       raft::storage::HowToComeBack(options_.data_dir,
                                    node_.raft().config().self));
 }
+
+void Replica::Halt(const raft::LogUnreadable& unreadable) {
+  Halt(absl::StrCat("the Raft log could not be read at index ",
+                    unreadable.index.value(),
+                    ", which this node has to apply: ", disk_.read_error()));
+}
+
 void Replica::Halt(const StateDiffers& differs) {
   state_differs_ = true;
   Halt("this node's state differs from the majority's: after index " +

@@ -34,6 +34,7 @@
 #include "registry/ports/ports.h"
 #include "registry/ports/snapshot_worker.h"
 #include "registry/ports/trace.h"
+#include "registry/replica/boot_state.h"
 #include "registry/replica/intake.h"
 #include "registry/replica/replica_connections.h"
 #include "registry/replica/replica_core.h"
@@ -42,13 +43,6 @@
 #include "registry/replica/replica_options.h"
 
 namespace raregistry::registry {
-
-// The state that a replica loads at startup.
-struct BootState {
-  raft::storage::OpenResult opened;
-  std::optional<LoadedState> loaded;  // if there is a snapshot
-  std::string state_bytes;            // ... for the trace
-};
 
 // The sizes of a replica's containers between event-loop iterations, excluding
 // those of its node. For checkers.
@@ -103,9 +97,11 @@ class Replica : public TransportHandler, private ReplicaCore {
   void OnRefused(ConnectionId connection) override;
   uint64_t clients_refused() const { return connections_.clients_refused(); }
   void OnDiskDone(uint64_t job, absl::Status status);
-  // OnDiskDone for each lane, for a replay, which does not run the jobs.
+  // OnDiskDone for each kind of job, for a replay, which does not run the jobs.
   void OnWalDone(uint64_t job, absl::Status status, WalResult result);
   void OnBulkDone(uint64_t job, absl::Status status, BulkResult result);
+  void OnReadDone(uint64_t job, const absl::Status& status,
+                  std::vector<raft::LogPiece> pieces);
   void OnTurnEnd();
   // If this node leads, starts to transfer leadership to `to` or, with kNobody,
   // to the best follower. A host calls this within a turn before it stops.
@@ -138,6 +134,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   std::function<absl::Status()> LastDiskJob() const { return disk_.LastJob(); }
 
   const Node& node() const { return node_; }
+  const ReplicaDisk& disk() const { return disk_; }
   // The host applies PeerOutput::KernelBytes to these connections.
   const std::map<ConnectionId, PeerOutput>& peer_outputs() const {
     return connections_.peer_outputs();
@@ -191,6 +188,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   }
   const raft::Raft& consensus() const override { return node_.raft(); }
   raft::Version version() const override { return node_.state().version(); }
+  bool IsStalledFollower() const override { return node_.IsStalledFollower(); }
   bool Allows(ConnectionId client, const Need& need) const override {
     return node_.Allows(client, need);
   }
@@ -202,6 +200,7 @@ class Replica : public TransportHandler, private ReplicaCore {
   bool CanBeSaved() const;
   void SaveCheckpoint(size_t bytes_max);
   void Halt(const raft::Halt& halt);
+  void Halt(const raft::LogUnreadable& unreadable);
   void Halt(const StateDiffers& differs);
   void Halt(std::string reason) override;
   void Leave(std::string reason) override;

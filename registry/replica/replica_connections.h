@@ -38,6 +38,7 @@
 #include "registry/protocol/forwarded.h"
 #include "registry/protocol/protocol.h"
 #include "registry/replica/holder_connections.h"
+#include "registry/replica/intake.h"
 #include "registry/replica/output_meter.h"
 #include "registry/replica/peer_output.h"
 #include "registry/replica/peer_process.h"
@@ -118,7 +119,7 @@ class ReplicaConnections {
   std::vector<raft::ReadSnapshot> PollPeers();
   raft::Time NextPoll(bool commands_wait) const;
   // The bytes of commands that the links to a majority can take now.
-  uint64_t RoomForCommands();
+  LinkRoom RoomForCommands();
   const std::map<ConnectionId, PeerOutput>& peer_outputs() const {
     return peer_outputs_;
   }
@@ -337,6 +338,8 @@ class ReplicaConnections {
                    size_t begin, size_t host_bytes = 0);
   bool HasRoomForPiece(raft::NodeId to);
   void ReleaseHeldFrames();
+  uint64_t RoomForAnyCommand();
+  uint64_t RoomForLargeCommands();
 
   // replica_frames.cc: bytes in, bytes out.
   void WaitForRest(ConnectionId id, Connection* connection, bool anew);

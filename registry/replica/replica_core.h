@@ -34,6 +34,7 @@ class ReplicaCore {
   virtual const raft::Raft& consensus() const = 0;
   // The cluster version that is applied.
   virtual raft::Version version() const = 0;
+  virtual bool IsStalledFollower() const = 0;
   // See Node::Allows.
   virtual bool Allows(ConnectionId client, const Need& need) const = 0;
   // The record that was passed to ReplicaDisk::Remember is durable.

@@ -69,7 +69,12 @@ void ReplicaDisk::Store(raft::StoreSnapshot store) {
 
 void ReplicaDisk::Submit() {
   CountTurn();
-  SubmitWal();
+  // Reads and writes take turns.
+  if (wal_job_ == 0) {
+    if (reads_.empty() || write_next_) SubmitWal();
+    write_next_ = wal_job_ == 0 && !reads_.empty();
+    if (write_next_) SubmitRead();
+  }
   SubmitBulk();
 }
 
@@ -81,6 +86,7 @@ raft::Time ReplicaDisk::NextDeadline() const {
 
 void ReplicaDisk::Halt() {
   persists_.clear();
+  reads_.clear();
   bulk_.clear();
 }
 
@@ -92,6 +98,8 @@ std::function<absl::Status()> ReplicaDisk::LastJob() const {
 void ReplicaDisk::AddCounters(StatusReply* status) const {
   AddCounter(status, counters::kBulkDropped, counters_.bulk_dropped);
   AddCounter(status, counters::kBulkJobs, counters_.bulk_jobs);
+  AddCounter(status, counters::kLogReads, reads_done_);
+  AddCounter(status, counters::kLogReadsFailed, reads_failed_);
   AddCounter(status, counters::kLogReleases, counters_.log_releases);
   AddCounter(status, counters::kLogReleasesFailed,
              counters_.log_releases_failed);
@@ -107,7 +115,6 @@ void ReplicaDisk::AddCounters(StatusReply* status) const {
 // Group commit: one job at a time, and what queued up behind it is the next
 // one, with one sync for all.
 void ReplicaDisk::SubmitWal() {
-  if (wal_job_ != 0) return;
   if (remember_.has_value() && remember_at_ <= replica_->now()) {
     return SubmitRemember();
   }
@@ -189,6 +196,54 @@ void ReplicaDisk::SubmitRelease() {
                    Tell(*storage, result.get());
                    return status;
                  });
+}
+
+// The entries may be gone by now, which is no fault of the disk.
+void ReplicaDisk::SubmitRead() {
+  wal_job_ = ++last_job_;
+  reading_ = std::exchange(reads_, {});
+  pieces_ = std::make_shared<std::vector<raft::LogPiece>>();
+  queue_->Submit(
+      DiskLane::kWal, wal_job_,
+      [storage = storage_, reads = reading_, pieces = pieces_,
+       bytes = options_->raft_limits.read_bytes()] {
+        absl::Status status;
+        for (const raft::ReadEntries& read : reads) {
+          auto entries = storage->Read(read.after.index, read.through, bytes);
+          raft::LogPiece& piece = pieces->emplace_back();
+          if (entries.ok()) {
+            piece =
+                std::make_shared<std::vector<raft::Entry>>(*std::move(entries));
+          } else if (!absl::IsOutOfRange(entries.status())) {
+            status.Update(entries.status());
+          }
+        }
+        return status;
+      });
+}
+
+void ReplicaDisk::OnReadDone(uint64_t job, const absl::Status& status,
+                             std::vector<raft::LogPiece> pieces) {
+  CHECK(wal_job_ != 0);
+  CHECK_EQ(job, wal_job_);
+  pieces.resize(reading_.size());
+  std::vector<raft::EntriesRead> answers;
+  answers.reserve(pieces.size());
+  for (size_t i = 0; i < pieces.size(); ++i) {
+    answers.push_back({.asked = reading_[i], .piece = std::move(pieces[i])});
+  }
+  trace_->ReadDone(job, status, answers);
+  wal_job_ = 0;
+  reading_.clear();
+  pieces_.reset();
+  reads_done_ += answers.size();
+  if (!status.ok()) {
+    ++reads_failed_;
+    read_error_ = std::string(status.message());
+  }
+  for (const raft::EntriesRead& answer : answers) {
+    if (!replica_->halted()) replica_->Step(answer);
+  }
 }
 
 void ReplicaDisk::Remember(const raft::DiskRecord& disk) {
@@ -280,6 +335,7 @@ void ReplicaDisk::OnDone(uint64_t job, absl::Status status) {
   if (job == bulk_job_) {
     return OnBulkDone(job, std::move(status), std::move(*bulk_result_));
   }
+  if (pieces_ != nullptr) return OnReadDone(job, status, std::move(*pieces_));
   OnWalDone(job, std::move(status), *wal_result_);
 }
 

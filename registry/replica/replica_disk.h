@@ -1,6 +1,6 @@
 // ReplicaDisk queues and submits a replica's disk work. It has two lanes, each
-// with at most one job in flight: one appends to and truncates the log, and the
-// other works on snapshots.
+// with at most one job in flight: one appends to, truncates and reads the log,
+// and the other works on snapshots.
 #ifndef RAREGISTRY_REGISTRY_REPLICA_REPLICA_DISK_H_
 #define RAREGISTRY_REGISTRY_REPLICA_REPLICA_DISK_H_
 
@@ -10,6 +10,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/status/status.h"
@@ -42,6 +43,7 @@ class ReplicaDisk {
   // Effects of the node; they wait for Submit.
   void Append(raft::Persist persist);
   void Release(const ReleaseLog& release);
+  void Read(const raft::ReadEntries& read) { reads_.push_back(read); }
   void Store(raft::StoreSnapshot store);
   // Stores the record durably, retrying until that succeeds, and then notifies
   // the replica. A later record replaces one that is still waiting.
@@ -54,6 +56,8 @@ class ReplicaDisk {
   void OnDone(uint64_t job, absl::Status status);
   void OnWalDone(uint64_t job, absl::Status status, WalResult result);
   void OnBulkDone(uint64_t job, absl::Status status, BulkResult result);
+  void OnReadDone(uint64_t job, const absl::Status& status,
+                  std::vector<raft::LogPiece> pieces);
 
   // When Submit next has work to do, if nothing else happens.
   raft::Time NextDeadline() const;
@@ -62,13 +66,16 @@ class ReplicaDisk {
   // See Replica::LastDiskJob.
   std::function<absl::Status()> LastJob() const;
   void AddCounters(StatusReply* status) const;
+  // The jobs whose reads have met a fault of the disk, and the last such fault.
+  uint64_t reads_failed() const { return reads_failed_; }
+  const std::string& read_error() const { return read_error_; }
   // The amount of queued work in each lane, for checkers.
   size_t persists() const { return persists_.size(); }
   size_t bulk() const { return bulk_.size(); }
 
   // For checkpoints. False while a job is under way.
   bool CanBeSaved() const {
-    return wal_job_ == 0 && bulk_job_ == 0 && bulk_.empty();
+    return wal_job_ == 0 && bulk_job_ == 0 && bulk_.empty() && reads_.empty();
   }
   template <typename F>
   void EachField(F& f) {
@@ -76,6 +83,7 @@ class ReplicaDisk {
       release_rest_, append_next_, version_, raise_to_, remember_, remembering_,
       remember_at_, room_, room_try_at_, turns_without_try_, turns_before_try_,
       last_turn_at_, turns_at_one_time_, pacer_, paced_until_, counters_);
+    if (f.layout() >= 3) f(reads_done_, reads_failed_);
   }
 
  private:
@@ -98,6 +106,7 @@ class ReplicaDisk {
   };
 
   void SubmitWal();
+  void SubmitRead();
   raft::Time NextSync() const;
   void SubmitAppend();
   void SubmitRelease();
@@ -145,6 +154,13 @@ class ReplicaDisk {
   uint64_t turns_at_one_time_ = 0;
   SyncPacer pacer_;
   raft::Time paced_until_ = raft::Time::Never();  // unless an append waits
+  std::vector<raft::ReadEntries> reads_;          // queued for the next job
+  std::vector<raft::ReadEntries> reading_;        // in the job in flight
+  std::shared_ptr<std::vector<raft::LogPiece>> pieces_;  // its result
+  bool write_next_ = false;  // the last job was a read
+  uint64_t reads_done_ = 0;
+  uint64_t reads_failed_ = 0;
+  std::string read_error_;
 
   // The bulk lane: snapshots. The worker is shared with its jobs.
   std::shared_ptr<SnapshotWorker> worker_;

@@ -104,7 +104,7 @@ bool ReplicaConnections::Forward(ConnectionId id, const ClientRequest& request,
   const raft::Raft& raft = replica_->consensus();
   const auto* read = std::get_if<ReadRequest>(&request.body);
   if (read != nullptr && !std::holds_alternative<DueActors>(read->operation) &&
-      raft.stall() == raft::Stall::kNone) {
+      !replica_->IsStalledFollower()) {
     return false;
   }
   const Peer& leader = *FindPeer(raft.leader());

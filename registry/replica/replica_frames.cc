@@ -198,6 +198,11 @@ void ReplicaConnections::OnPeerMessage(ConnectionId id, Connection* connection,
     connection->peer->refused_boot = connection->peer->copy_boot;
     return Refuse(id, raft::FrameError::kStranger);
   }
+  // Earlier releases skip this field.
+  if (auto* reply = std::get_if<raft::HeartbeatReply>(&receive.message);
+      reply != nullptr && !options_->behavior.reads_log_back()) {
+    reply->pressure = 0;
+  }
   if (founding_->MayTalk(peer.node, peer.introduction)) {
     if (options_->behavior.credits_frame_progress()) {
       const bool stands =

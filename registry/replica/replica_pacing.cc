@@ -4,6 +4,7 @@
 #include <array>
 #include <functional>
 #include <optional>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -38,7 +39,8 @@ void ReplicaConnections::OnFrameAdvanced(ConnectionId id, Peer* peer) {
     receive.message =
         raft::HeartbeatReply{.term = raft.term(),
                              .low_on_space = !known->follower.has_space,
-                             .stalled = known->follower.stalled};
+                             .stalled = known->follower.stalled,
+                             .pressure = known->follower.pressure};
   } else {
     return;
   }
@@ -129,8 +131,59 @@ raft::Time ReplicaConnections::NextPoll(bool commands_wait) const {
   return next;
 }
 
+LinkRoom ReplicaConnections::RoomForCommands() {
+  return {.any = RoomForAnyCommand(), .large = RoomForLargeCommands()};
+}
+
+// Usually the links to the fastest majority set the pace. If one of those links
+// is narrow, the leader's own link probably is, and the other followers share
+// it. They then count too. Otherwise:
+//   1. n2 gets more of the link than n3, and the leader admits at n2's pace.
+//   2. n3 falls behind, and keeps the link saturated for all clients.
+uint64_t ReplicaConnections::RoomForLargeCommands() {
+  const raft::Raft& raft = replica_->consensus();
+  if (raft.role() != raft::Role::kLeader ||
+      !options_->behavior.paces_large_commands()) {
+    return UINT64_MAX;
+  }
+  struct Link {
+    uint64_t room = 0;
+    bool narrow = false;
+    bool keeps_up = false;
+  };
+  const raft::Time now = replica_->now();
+  std::array<Link, raft::kVotersMax> links;
+  size_t count = 0;
+  for (const raft::Peer& voter : raft.peers()) {
+    const Peer* peer = FindPeer(voter.id);
+    if (voter.after != raft::Standing::kVoter || peer == nullptr ||
+        !peer->ready) {
+      continue;
+    }
+    // A first burst of this size starts the measurement.
+    Link& link = links.at(count++) = {options_->limits.frame_progress_bytes};
+    if (const PeerOutput* output = OutputOf(peer->dialled)) {
+      link = {.room = output->RoomForLargeEntries(now),
+              .narrow = output->IsNarrow(now),
+              .keeps_up = output->KeepsUp() && !voter.follower.stalled &&
+                          !voter.follower.needs_snapshot()};
+    }
+  }
+  const size_t needed =
+      raft.members().Count(raft::Half::kAfter, raft::Standing::kVoter) / 2;
+  if (needed == 0 || count < needed) return UINT64_MAX;
+  const std::span<Link> ready(links.data(), count);
+  std::ranges::sort(ready, std::greater(), &Link::room);
+  uint64_t room = ready[needed - 1].room;
+  const size_t wide = std::ranges::count(ready, false, &Link::narrow);
+  for (const Link& link : ready) {
+    if (wide < needed && link.keeps_up) room = std::min(room, link.room);
+  }
+  return room;
+}
+
 // A minority of slow or frozen followers does not delay commands.
-uint64_t ReplicaConnections::RoomForCommands() {
+uint64_t ReplicaConnections::RoomForAnyCommand() {
   const raft::Raft& raft = replica_->consensus();
   const raft::Time now = replica_->now();
   const auto is_fast = [now](const auto& entry) {

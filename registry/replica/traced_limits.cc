@@ -27,6 +27,7 @@ void TellLimits(const ReplicaOptions& options, wire::TraceLimits* told) {
   told->set_uncommitted_bytes(raft_limits.uncommitted_bytes);
   told->set_apply_lag(raft_limits.apply_lag);
   told->set_read_fallback_us(raft_limits.read_fallback_us);
+  told->set_cache_bytes(raft_limits.cache_bytes);
   told->set_waiting_reads(options.limits.waiting_reads);
   told->set_leases_per_check(options.limits.leases_per_check);
   told->set_snapshot_bytes(options.limits.snapshot_bytes);
@@ -70,6 +71,7 @@ void TakeLimits(const wire::TraceLimits& told, ReplicaOptions* options) {
   TakeIfRecorded(told.apply_lag(), &options->raft_limits.apply_lag);
   TakeIfRecorded(told.read_fallback_us(),
                  &options->raft_limits.read_fallback_us);
+  TakeIfRecorded(told.cache_bytes(), &options->raft_limits.cache_bytes);
   Limits& limits = options->limits;
   limits = {.waiting_reads = told.waiting_reads(),
             .leases_per_check = told.leases_per_check(),

@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <list>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "absl/container/btree_set.h"
@@ -35,9 +36,20 @@ class FairQueue {
   const T& front() const {
     return flows_.at(due_.begin()->second).items.front().second;
   }
-  T Pop() {
-    const auto flow = flows_.find(due_.begin()->second);
-    due_.erase(due_.begin());
+  T Pop() { return PopOf(due_.begin()->second); }
+
+  // The first of the next `most` connections whose first item fits.
+  template <typename Fits>
+  std::optional<ConnectionId> Find(size_t most, Fits fits) const {
+    for (auto due = due_.begin(); due != due_.end() && most-- > 0; ++due) {
+      if (fits(flows_.at(due->second).items.front().second)) return due->second;
+    }
+    return std::nullopt;
+  }
+  // Requires that Find has returned `connection`.
+  T PopOf(ConnectionId connection) {
+    const auto flow = flows_.find(connection);
+    due_.erase({flow->second.due, connection});
     auto [bytes, item] = std::move(flow->second.items.front());
     flow->second.items.pop_front();
     --size_;

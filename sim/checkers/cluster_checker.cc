@@ -30,7 +30,7 @@ ClusterChecker::ClusterChecker(uint32_t nodes, Violations* violations,
       deposed_answers_(nodes),
       watches_(nodes),
       versions_(nodes),
-      derived_(nodes, violations),
+      derived_(nodes, violations, &logged_),
       steady_(nodes, violations) {}
 
 void ClusterChecker::Report(std::string_view checker, uint32_t node,
@@ -48,6 +48,7 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   ++view.life;
   const raft::Raft& raft = booted.raft();
   view.raft = &raft;
+  logged_.OnBoot(raft);
   promises_.OnBoot(node);
   lease_ends_.OnBoot(node);
   grace_.OnBoot(node);
@@ -75,7 +76,7 @@ void ClusterChecker::OnBoot(uint32_t node, const registry::Node& booted,
   }
   uint64_t chain = found.log.empty() ? 0 : found.log.back().chain;
   for (Index i = raft.base().index + 1; i <= raft.last_index(); ++i) {
-    found.log.push_back(NextMark(chain, raft.entry(i)));
+    found.log.push_back(NextMark(chain, logged_.At(raft, i)));
     chain = found.log.back().chain;
     matching_.OnEntry(node, Position(i), found.log.back(), violations_);
   }
@@ -137,13 +138,14 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
   const bool leads = raft.role() == raft::Role::kLeader;
   const std::optional<Term> leads_in =
       leads ? std::optional<Term>(raft.term()) : std::nullopt;
+  Report("durable_log", node, logged_.OnStep(raft, event, effects));
   OnEvent(node, leads_in, event, stepped);
   const auto* receive = std::get_if<raft::Receive>(&event);
   if (receive != nullptr) reads_.OnReceived(*receive, raft);
   if (receive != nullptr) view.step_down.OnMessage(receive->from);
   steady_.OnStep(node, now, event, effects);
   Report("early_denial", node,
-         denials_.OnStep(node, stepped, event, effects, violations_));
+         denials_.OnStep(node, stepped, event, effects, logged_, violations_));
   for (const registry::Effect& effect : effects) {
     if (const auto* persist = std::get_if<raft::Persist>(&effect)) {
       OnPersist(node, leads, *persist);
@@ -154,7 +156,7 @@ void ClusterChecker::OnStep(uint32_t node, Instant now,
       deposed_answers_.OnReply(node, *reply);
       watches_.OnReply(node, *reply);
       Report("superseded_permissions", node,
-             WhySuperseded(*reply, raft, violations_));
+             WhySuperseded(*reply, raft, logged_, violations_));
     } else if (const auto* write =
                    std::get_if<registry::WriteSnapshot>(&effect)) {
       view.syncs.OnSnapshot();
@@ -507,7 +509,7 @@ std::optional<Mark> ClusterChecker::MarkAt(uint32_t node,
     mark = committed_.at(base);
   }
   for (Index i(known + 1); i <= index; ++i) {
-    mark = NextMark(mark.chain, raft.entry(i + origin_));
+    mark = NextMark(mark.chain, logged_.At(raft, i + origin_));
   }
   return mark;
 }
@@ -546,13 +548,13 @@ void ClusterChecker::AdvanceCommit(uint32_t node, const registry::Node& stepped,
     auto least = std::ranges::min(ElectoratesOf(raft.members()), {}, holds);
     // The commit index advances in steps, so the leader may have counted the
     // copies of this entry before it appended a membership change.
-    if (!holds(least) &&
-        raft.entry(i + origin_).kind != raft::EntryKind::kConfig) {
+    const raft::Entry& entry = logged_.At(raft, i + origin_);
+    if (!holds(least) && entry.kind != raft::EntryKind::kConfig) {
       least = std::ranges::min(ElectoratesOf(members_), {}, holds);
     }
     committed_.OnCommitted(node, i, *mark, raft.term(), CountIn(least, copies),
                            MajorityOf(least), violations_);
-    OnCommitted(raft.entry(i + origin_));
+    OnCommitted(entry);
   }
 }
 

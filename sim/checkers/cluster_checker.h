@@ -36,6 +36,7 @@
 #include "sim/checkers/log/snapshot_members.h"
 #include "sim/checkers/log/version_rise.h"
 #include "sim/checkers/log/violation.h"
+#include "sim/checkers/logged_entries.h"
 #include "sim/checkers/open_watches.h"
 #include "sim/checkers/read_indexes.h"
 #include "sim/checkers/registry_checkers.h"
@@ -96,8 +97,8 @@ class ClusterChecker {
               const registry::Event& event, const registry::Effects& effects);
   // Its turn is over, and the next begins at `wake` by its clock, if nothing
   // arrives before.
-  void OnSleep(uint32_t node, raft::Time wake, bool disk_is_idle) {
-    const std::string stands = steady_.OnSleep(node, now_, disk_is_idle);
+  void OnSleep(uint32_t node, raft::Time wake, IdleLanes idle) {
+    const std::string stands = steady_.OnSleep(node, now_, idle);
     if (!stands.empty()) {
       violations_->Add(
           Violation::Kind::kLiveness, "steady_progress",
@@ -205,6 +206,7 @@ class ClusterChecker {
   uint64_t earlier_leaders_ = 0;
   uint64_t earlier_entries_ = 0;
   CommittedLog committed_;
+  LoggedEntries logged_;
   raft::Membership members_;
   raft::Index members_index_;
   uint64_t configurations_ = 0;

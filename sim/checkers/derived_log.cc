@@ -108,13 +108,13 @@ bool AgreeFrom(raft::Index first, const FromIndex<T>& kept,
 }
 
 std::string WrongPartOf(const raft::Raft& raft, const LogPrefix& prefix,
-                        raft::Index committed) {
+                        const LoggedEntries& logged, raft::Index committed) {
   const raft::Index base = raft.base().index;
   FromIndex<raft::Membership> members;
   if (prefix.members.has_value()) members[base] = *prefix.members;
   FromIndex<raft::Version> versions = {{base, prefix.version}};
   for (raft::Index i = base + 1; i <= raft.last_index(); ++i) {
-    const raft::Entry& entry = raft.entry(i);
+    const raft::Entry& entry = logged.At(raft, i);
     if (entry.index != i || entry.term != raft.TermAt(i)) {
       return "the term at index " + Text(i);
     }
@@ -152,8 +152,8 @@ std::string WrongPartOf(const raft::Raft& raft, const LogPrefix& prefix,
 }  // namespace
 
 std::string WhyNotOfLog(const raft::Raft& raft, const LogPrefix& prefix,
-                        raft::Index committed) {
-  const std::string part = WrongPartOf(raft, prefix, committed);
+                        const LoggedEntries& logged, raft::Index committed) {
+  const std::string part = WrongPartOf(raft, prefix, logged, committed);
   return part.empty() ? "" : "its Raft log contradicts it about " + part;
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "raft/raft.h"
+#include "sim/checkers/logged_entries.h"
 
 namespace raregistry::sim {
 
@@ -19,7 +20,7 @@ struct LogPrefix {
 // Returns the violation, or an empty string. `committed` is the highest index
 // that any node has committed.
 std::string WhyNotOfLog(const raft::Raft& raft, const LogPrefix& prefix,
-                        raft::Index committed);
+                        const LoggedEntries& logged, raft::Index committed);
 
 }  // namespace raregistry::sim
 

@@ -217,8 +217,11 @@ struct DerivedState::Records {
   std::vector<Seen> nodes;
 };
 
-DerivedState::DerivedState(uint32_t nodes, Violations* violations)
-    : records_(std::make_unique<Records>()), violations_(violations) {
+DerivedState::DerivedState(uint32_t nodes, Violations* violations,
+                           const LoggedEntries* logged)
+    : records_(std::make_unique<Records>()),
+      violations_(violations),
+      logged_(logged) {
   records_->nodes.resize(nodes);
   StartFrom({});
 }
@@ -276,7 +279,7 @@ std::string DerivedState::OnMoved(uint32_t node, const registry::Node& moved) {
   seen.version = raft.needs();
   if (replaced) seen.questions_at = raft::Index(0);
   if (raft.last_index() > raft::Index(0)) violations_->Judged("derived_state");
-  const std::string why = WhyNotOfLog(raft, records_->PrefixOf(raft),
+  const std::string why = WhyNotOfLog(raft, records_->PrefixOf(raft), *logged_,
                                       records_->rebuilt.state.applied());
   if (why.empty()) return "";
   return why + "; that log ends at index " + Text(raft.last_index()) +

@@ -14,6 +14,7 @@
 #include "registry/node/node.h"
 #include "registry/state/state_machine.h"
 #include "sim/checkers/log/violation.h"
+#include "sim/checkers/logged_entries.h"
 
 namespace raregistry::sim {
 
@@ -21,7 +22,8 @@ namespace raregistry::sim {
 class DerivedState {
  public:
   // `violations` only counts the judgments.
-  DerivedState(uint32_t nodes, Violations* violations);
+  DerivedState(uint32_t nodes, Violations* violations,
+               const LoggedEntries* logged);
   ~DerivedState();
 
   // Starts from a recovered state instead of the empty state.
@@ -45,6 +47,7 @@ class DerivedState {
 
   std::unique_ptr<Records> records_;
   Violations* const violations_;
+  const LoggedEntries* const logged_;
 };
 
 }  // namespace raregistry::sim

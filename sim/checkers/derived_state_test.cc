@@ -48,7 +48,8 @@ class DerivedStateTest : public testing::Test {
   const raft::Entry committed_ = SessionOpening("the-first-nonce");
   JudgmentCounts judgments_;
   Violations violations_;
-  DerivedState derived_{1, &violations_};
+  LoggedEntries logged_;
+  DerivedState derived_{1, &violations_, &logged_};
 };
 
 TEST_F(DerivedStateTest, AcceptsANodeThatLoadedTheCommittedState) {

@@ -54,6 +54,7 @@ std::string WhyWrongVerdict(const CommandVerdict& verdict) {
 std::string EarlyDenials::OnStep(uint32_t node, const registry::Node& stepped,
                                  const registry::Event& event,
                                  const registry::Effects& effects,
+                                 const LoggedEntries& logged,
                                  Violations* violations) {
   if (std::holds_alternative<raft::Flush>(event)) changing_.erase(node);
   const registry::StateMachine& state = stepped.state();
@@ -87,7 +88,7 @@ std::string EarlyDenials::OnStep(uint32_t node, const registry::Node& stepped,
     violations->Judged("early_denial");
     verdict.change_pending =
         changing_.contains(node) ||
-        FirstAccountChange(stepped.raft(), state.applied()).has_value();
+        FirstAccountChange(stepped.raft(), logged, state.applied()).has_value();
   }
   if (!verdict.denied &&
       std::holds_alternative<registry::ChangeAccount>(command->operation)) {

@@ -9,6 +9,7 @@
 
 #include "registry/node/node.h"
 #include "sim/checkers/log/violation.h"
+#include "sim/checkers/logged_entries.h"
 
 namespace raregistry::sim {
 
@@ -34,7 +35,8 @@ class EarlyDenials {
   // judgments.
   std::string OnStep(uint32_t node, const registry::Node& stepped,
                      const registry::Event& event,
-                     const registry::Effects& effects, Violations* violations);
+                     const registry::Effects& effects,
+                     const LoggedEntries& logged, Violations* violations);
 
  private:
   // The nodes that have accepted a change of accounts in their current turn.

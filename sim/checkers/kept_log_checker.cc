@@ -10,13 +10,30 @@
 namespace raregistry::sim {
 namespace {
 
-// Without the first entry, which may have any size.
-uint64_t CoveredBytes(const raft::Raft& raft) {
-  uint64_t covered = 0;
-  for (raft::Index i = raft.base().index + 2; i <= raft.snapshot().index; ++i) {
-    covered += raft::EntryBytes(raft.entry(i));
+uint64_t CachedBytes(const raft::Raft& raft, raft::Index after,
+                     raft::Index through) {
+  uint64_t bytes = 0;
+  for (raft::Index i = after + 1; i <= through; ++i) {
+    bytes += raft::EntryBytes(raft.entry(i));
   }
-  return covered;
+  return bytes;
+}
+
+// Entries stay while they are not durable, and on a leader until they are
+// committed. A mark may lie one entry away from where it should.
+std::string WhyWrongCache(const raft::Raft& raft) {
+  if (raft.evicted() > std::max(raft.stable_index(), raft.base().index)) {
+    return "it has evicted entries that are not durable";
+  }
+  const raft::Limits& limits = raft.config().limits;
+  const raft::Index settled = std::min(raft.stable_index(), raft.commit());
+  // No simulated log reaches the default size.
+  if (limits.cache_bytes == raft::kCacheBytesMax) return "";
+  const uint64_t bytes = CachedBytes(raft, raft.evicted() + 1, settled);
+  if (bytes <= limits.cache_bytes + 2 * limits.mark_bytes()) return "";
+  return "it has " + std::to_string(bytes) +
+         " bytes of settled entries in memory, but its cache holds only " +
+         std::to_string(limits.cache_bytes);
 }
 
 // Whether the leader sends a snapshot whose following log it has forgotten.
@@ -34,7 +51,7 @@ std::string WhyWrongLogIsKept(const registry::Node& node, raft::Index before) {
   const raft::Raft& raft = node.raft();
   const raft::Index base = raft.base().index;
   const std::string begins =
-      "its log in memory begins behind index " + std::to_string(base.value());
+      "its log begins after index " + std::to_string(base.value());
   raft::Index all_have = raft.last_index();
   if (raft.role() == raft::Role::kLeader) {
     for (const raft::Peer& peer : raft.peers()) {
@@ -52,9 +69,13 @@ std::string WhyWrongLogIsKept(const registry::Node& node, raft::Index before) {
       node.catch_up_log().abandoned() == 0) {
     return begins + ", after a snapshot that it sends, and it reports nothing";
   }
-  // The first entry is needed.
+  if (node.behavior().reads_log_back()) {
+    if (base > before) return begins + ", after its previous snapshot";
+    return WhyWrongCache(raft);
+  }
+  // The first entry is needed, and may have any size.
   if (base >= raft.stable_index()) return "";
-  const uint64_t covered = CoveredBytes(raft);
+  const uint64_t covered = CachedBytes(raft, base + 1, raft.snapshot().index);
   if (base >= all_have &&
       (base >= before || covered <= node.limits().catch_up_bytes)) {
     return "";
@@ -71,7 +92,8 @@ std::string SyncsChecker::OnSynced(const registry::Node& node) {
   state_bytes_ = std::max(state_bytes_, node.state().memory());
   const raft::Index applied = node.state().applied();
   if (std::exchange(applied_, applied) == applied || !node.CanBeSaved() ||
-      raft.members().members.empty() || !raft.KnowsCommittedMembers()) {
+      node.DefersSnapshot() || raft.members().members.empty() ||
+      !raft.KnowsCommittedMembers()) {
     return "";
   }
   // The changelog lists this as a fault of the releases before 1.6.
@@ -88,6 +110,7 @@ std::string SyncsChecker::OnSynced(const registry::Node& node) {
 
 std::string LogBytesChecker::OnTurnEnd(const registry::Node& node) {
   const raft::Raft& raft = node.raft();
+  if (node.behavior().reads_log_back()) return WhyWrongCache(raft);
   const raft::Limits& leader = raft.config().limits;
   const registry::Limits& limits = node.limits();
   // No simulated log reaches the default limits.

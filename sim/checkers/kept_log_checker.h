@@ -1,7 +1,9 @@
-// Checks how many entries a node keeps in memory although its newest snapshot
-// covers them. It must keep only a few, except that a leader keeps the entries
-// after the previous snapshot that a follower lacks, and up to
-// Limits::catch_up_bytes after a snapshot that it is sending.
+// Checks how much of its Raft log a node keeps, on the disk and in memory. The
+// log on the disk reaches back to the previous snapshot, or up to
+// Limits::catch_up_bytes further for a follower. Memory holds only the cache.
+//
+// Releases before 2.0 have the whole log in memory. They must keep only a few
+// entries that the newest snapshot covers, except for a follower.
 #ifndef RAREGISTRY_SIM_CHECKERS_KEPT_LOG_CHECKER_H_
 #define RAREGISTRY_SIM_CHECKERS_KEPT_LOG_CHECKER_H_
 

@@ -10,10 +10,11 @@
 namespace raregistry::sim {
 namespace {
 
-// Checks a node that boots with a snapshot at index 100 and the log after
-// `base`. Ten entries make up a quarter of its snapshot_bytes.
+// Checks a node of release 1.8 that boots with a snapshot at index 100 and the
+// log after `base`. Ten entries make up a quarter of its snapshot_bytes.
 std::string WhyWrongBehind(uint64_t base) {
   registry::NodeConfig config;
+  config.raft.behavior = raft::Behavior(raft::Release::k1_8);
   config.raft.self = raft::NodeId{1, 1};
   config.raft.members = registry::FirstMembers({{config.raft.self, "p", "c"}});
   config.limits.snapshot_bytes = 40 * raft::kEntryOverheadBytes;

@@ -120,7 +120,8 @@ Load LoadOf(const registry::Node& node) {
   const raft::Index settled = std::min(applied, raft.stable_index());
   load.unsettled = raft.last_index() - settled;
   if (load.unsettled > kUnsettledCounted) return load;
-  for (raft::Index i = settled + 1; i <= raft.last_index(); ++i) {
+  const raft::Index cached = std::max(settled, raft.evicted());
+  for (raft::Index i = cached + 1; i <= raft.last_index(); ++i) {
     load.unsettled_bytes += raft::EntryBytes(raft.entry(i));
   }
   return load;

@@ -154,6 +154,18 @@ StateMachine Emptied(StateMachine state) {
   return Settled(std::move(state));
 }
 
+// Adds up the counters of a PendingLoad.
+struct PendingSums {
+  static uint32_t layout() { return UINT32_MAX; }
+  void operator()(uint64_t growth, uint64_t payload, uint64_t work,
+                  const auto& /*by_recipient*/) {
+    total += growth + payload + work;
+  }
+  void operator()(uint64_t small_bytes) { total += small_bytes; }
+
+  uint64_t total = 0;
+};
+
 // Visits the parts of a node, as a checkpoint does.
 class PartSizes {
  public:
@@ -187,12 +199,9 @@ class PartSizes {
         HeapOf(part);
     if constexpr (std::is_same_v<Part, registry::PendingLoad>) {
       Part sums = part;
-      const auto check = [this](auto growth, auto payload, auto work, auto&) {
-        if (growth + payload + work > 0) {
-          leftover = "it counts pending commands";
-        }
-      };
-      sums.EachField(check);
+      PendingSums found;
+      sums.EachField(found);
+      if (found.total > 0) leftover = "it counts pending commands";
     } else if constexpr (std::is_same_v<Part, registry::ReadBacklog>) {
       if (part.output_full()) leftover = "its output counts as full";
       if (part.bytes() > 0) leftover = "it counts bytes of waiting reads";

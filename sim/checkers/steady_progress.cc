@@ -95,6 +95,18 @@ struct SteadyProgress::Watched {
            !raft().transfer_to().valid() && !node->states_disputed();
   }
 
+  bool HasSlowSnapshots(Instant now) const {
+    return takes_snapshots.Since(now) == now;
+  }
+  bool WaitsForSlowSnapshot(const Watched& leader, Instant now) const {
+    return (HasSlowSnapshots(now) || leader.HasSlowSnapshots(now)) &&
+           std::ranges::any_of(leader.raft().peers(),
+                               [this](const raft::Peer& peer) {
+                                 return peer.id == raft().config().self &&
+                                        peer.follower.needs_snapshot();
+                               });
+  }
+
   Instant InTouchSince(const Watched& leader, Instant now) const {
     if (this == &leader) return works.Since(now);
     const auto heard = leader.hears.find(raft().config().self);
@@ -130,6 +142,7 @@ struct SteadyProgress::Watched {
   std::map<raft::NodeId, Regularity> hears;       // in `term`
   std::map<raft::NodeId, HeartbeatTimer> timers;  // in `term`
   Regularity works;
+  Regularity takes_snapshots;
   raft::Time clock_read;
   Instant ticked_at;
   Instant examined_at;
@@ -220,6 +233,8 @@ std::string SteadyProgress::Watched::WhyLogStands(const Watched& leader,
   if (std::exchange(position, reached) != reached || applied >= goal) {
     advanced_at = std::max(advanced_at, now);
   }
+  // A follower may pause applying for its snapshot.
+  if (!leads()) since = std::max(since, takes_snapshots.Since(now));
   if (now - std::max(since, advanced_at) < patience_us()) return "";
   return "it has applied only " + Text(applied) + " of " + Text(goal) +
          " entries";
@@ -232,12 +247,17 @@ std::string SteadyProgress::Watched::WhyRequestWaits(const Watched& leader,
   // A request may need the entries that the node is still catching up on.
   const bool lags = node->state().applied() <
                     std::exchange(leader_logged, leader.raft().last_index());
+  // A follower that has paused applying sends its clients elsewhere.
+  const bool paused = node->behavior().reads_log_back() &&
+                      node->WaitsForMemory() &&
+                      raft().last_index() >= leader.raft().commit();
   for (auto& [id, request] : requests) {
-    if (request.ready_at < since || lags || !full_outputs.empty()) {
+    if (request.ready_at < since || (lags && !paused) ||
+        !full_outputs.empty()) {
       request.ready_at.reset();
     }
     if (!request.ready_at.has_value()) {
-      if (current) request.ready_at = now;
+      if (current || paused) request.ready_at = now;
     } else if (now - *request.ready_at >= patience_us()) {
       return "a " + std::string(request.name) + " has had no response";
     }
@@ -323,16 +343,18 @@ Instant SteadyProgress::SteadySince(const Watched& node, const Watched& leader,
 }
 
 std::string SteadyProgress::OnSleep(uint32_t node, Instant now,
-                                    bool disk_is_idle) {
+                                    IdleLanes idle) {
   Watched& one = nodes_[node];
-  if (!one.Works()) {
+  const Watched* leader = LeaderOf(one);
+  if (idle.bulk) one.takes_snapshots.Note(now, 3 * one.heartbeat_us());
+  if (!one.Works() ||
+      (leader != nullptr && one.WaitsForSlowSnapshot(*leader, now))) {
     one.works = {};
-  } else if (disk_is_idle) {
+  } else if (idle.log && (idle.bulk || one.node->behavior().reads_log_back())) {
     one.works.Note(now, 3 * one.heartbeat_us());
   }
   if (now - one.examined_at < one.heartbeat_us()) return "";
   one.examined_at = now;
-  const Watched* leader = LeaderOf(one);
   if (leader == nullptr) return "";
   const Instant since = SteadySince(one, *leader, now);
   if (now - since >= one.patience_us()) violations_->Judged("steady_progress");

@@ -1,7 +1,8 @@
 // SteadyProgress demands progress while faults last elsewhere. A node is
 // *steady* while it, its leader and a majority of the voters all
 //   - exchange every heartbeat with that leader promptly, in one term;
-//   - have a disk that finishes its work and has room;
+//   - have a disk that has room and finishes its work on the Raft log. Slow
+//     snapshots are no excuse, unless a follower needs one from the leader;
 //   - have a clock that keeps pace with true time.
 // The rule observes these conditions instead of reading the plan of faults, so
 // it needs no exception for the partitions in which Raft legally stalls.
@@ -19,6 +20,12 @@
 
 namespace raregistry::sim {
 
+// Whether each lane of a node's disk has finished its jobs.
+struct IdleLanes {
+  bool log = false;
+  bool bulk = false;
+};
+
 class SteadyProgress {
  public:
   // `violations` only counts the judgments.
@@ -32,7 +39,7 @@ class SteadyProgress {
               const registry::Effects& effects);
   // Call this after each turn. Returns what has stood still for three election
   // timeouts at a steady node, or an empty string.
-  std::string OnSleep(uint32_t node, Instant now, bool disk_is_idle);
+  std::string OnSleep(uint32_t node, Instant now, IdleLanes idle);
 
  private:
   struct Watched;

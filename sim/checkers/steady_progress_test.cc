@@ -48,7 +48,7 @@ class SteadyProgressTest : public testing::Test {
       clock_ = clock_ + raft::Duration(clock_rate * config.heartbeat.value());
       Step(raft::Tick{clock_});
       Step(raft::Flush{});
-      std::string why = steady_.OnSleep(0, now_, disk_is_idle);
+      std::string why = steady_.OnSleep(0, now_, {disk_is_idle, true});
       if (!why.empty()) return why;
     }
     return "";

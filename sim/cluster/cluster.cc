@@ -432,8 +432,8 @@ void Cluster::EndTurn(uint32_t node) {
   raft::Time wake = replica.NextDeadline();
   if (running.applicant != nullptr)
     wake = std::min(wake, running.applicant->NextDeadline());
-  if (IsChecked(node))
-    checker_->OnSleep(copy(node), wake, running.queue.idle());
+  const IdleLanes idle{running.queue.wal_idle(), running.queue.bulk_idle()};
+  if (IsChecked(node)) checker_->OnSleep(copy(node), wake, idle);
   running.turns.SetDeadline(wake);
 }
 

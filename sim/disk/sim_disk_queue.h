@@ -63,7 +63,9 @@ class SimDiskQueue : public registry::DiskQueue {
   void Stall(Instant until);
   void EndStall();
 
-  bool idle() const { return lanes_[0].jobs.empty() && lanes_[1].jobs.empty(); }
+  bool wal_idle() const { return lanes_[0].jobs.empty(); }
+  bool bulk_idle() const { return lanes_[1].jobs.empty(); }
+  bool idle() const { return wal_idle() && bulk_idle(); }
   // Jobs that took longer than a healthy disk would have.
   uint64_t jobs_delayed() const { return jobs_delayed_; }
 

@@ -73,7 +73,7 @@ void DrawSlowFollower(Scenario* scenario, Draws* draws) {
 }
 
 // The nodes have little memory, and each takes its snapshots at its own pace,
-// while clients overwrite values. Leaders may fail while followers wait.
+// while clients overwrite values. Any node may fail while followers wait.
 void DrawSlowSnapshots(Scenario* scenario, Draws* draws) {
   constexpr int64_t kWriteUs = 10 * kMillisecond;
   constexpr int64_t kHealUs = 6 * kSecond;
@@ -90,6 +90,7 @@ void DrawSlowSnapshots(Scenario* scenario, Draws* draws) {
   config.bounds.raft.append_bytes = 2'000;
   config.bounds.raft.inflight_bytes = 4'000;
   config.bounds.raft.uncommitted_bytes = 8'000;
+  config.bounds.raft.cache_bytes = uint64_t{2'000} << draws->Below(5);
 
   for (uint32_t node = 0; node < config.nodes; ++node) {
     if (draws->Chance(300'000)) continue;
@@ -102,8 +103,10 @@ void DrawSlowSnapshots(Scenario* scenario, Draws* draws) {
   }
   for (uint64_t left = draws->Below(3); left > 0; --left) {
     const int64_t at_us = draws->Between(2 * kSecond, kHealUs - kSecond);
+    const Victim victim{draws->Chance(500'000) ? Victim::kLeader
+                                               : Victim::kFollower};
     scenario->plan.faults.push_back(
-        {at_us, Crash{.victim = {Victim::kLeader}, .down_us = kSecond}});
+        {at_us, Crash{.victim = victim, .down_us = 2 * kSecond}});
   }
   const auto key = [](uint32_t client) {
     return "large-" + std::to_string(client);

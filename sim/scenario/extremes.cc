@@ -10,6 +10,8 @@
 namespace raregistry::sim {
 namespace {
 
+constexpr uint64_t kSegmentBytesOfLargeValues = 1 << 20;
+
 void DrawFrequentSnapshots(Draws* draws, registry::Limits* limits) {
   limits->snapshot_bytes = draws->Between(200, 2'000);
   limits->snapshot_soonest_bytes = limits->snapshot_bytes / 2;
@@ -163,7 +165,7 @@ void DrawLargeValues(Draws* draws, Scenario* scenario) {
   constexpr uint64_t kKeys = 20;
   constexpr int64_t kMost = registry::kValueBytesMax;
   WorldConfig& config = scenario->config;
-  config.segment_bytes = 1 << 20;
+  config.segment_bytes = kSegmentBytesOfLargeValues;
   config.watches = true;
   const int64_t last_us = scenario->EndUs() * 85 / 100;
   std::vector<TimedOperation> more;
@@ -193,7 +195,58 @@ void DrawLargeValues(Draws* draws, Scenario* scenario) {
   AddOperations(more, scenario);
 }
 
+void DrawSlowSnapshotsAndRestart(Draws* draws, Scenario* scenario) {
+  const WorldConfig& config = scenario->config;
+  const int64_t heal_us = scenario->plan.heal_at_us;
+  for (uint32_t node = 0; node < config.nodes; ++node) {
+    if (draws->Chance(500'000)) continue;
+    const int64_t job_us = (10 * kMillisecond) << draws->Below(8);
+    AddFault(heal_us / 8,
+             SlowDisk{.victim = {node},
+                      .percent = 100 * job_us / config.disk.job_us,
+                      .length_us = heal_us * 3 / 4,
+                      .snapshots_only = true},
+             scenario);
+  }
+  const Victim victim{static_cast<uint32_t>(draws->Below(config.nodes))};
+  const int64_t at_us = draws->Between(heal_us / 4, heal_us / 2);
+  const int64_t down_us = draws->Between(heal_us / 8, heal_us * 3 / 8);
+  if (draws->Chance(500'000)) {
+    AddFault(at_us, Crash{.victim = victim, .down_us = down_us}, scenario);
+  } else {
+    AddFault(at_us, CleanStop{.victim = victim, .down_us = down_us}, scenario);
+  }
+}
+
 }  // namespace
+
+void DrawSmallCache(const SeedOptions& options, Scenario* scenario) {
+  WorldConfig& config = scenario->config;
+  Draws draws(options.seed, ShapeKey::kLittleMemory);
+  if (!draws.Chance(143'000) || options.standard || options.plan.has_value() ||
+      config.degraded_sync_us > 0 || config.distance.round_trip_us > 0) {
+    return;
+  }
+  const bool heavy = HasHeavyLoad(*scenario) ||
+                     config.segment_bytes == kSegmentBytesOfLargeValues;
+  const uint64_t load = heavy ? 16 : 1;
+  config.bounds.raft.cache_bytes = load * draws.LogUniform(100, 8'000);
+  registry::Limits& limits = config.bounds.node;
+  DrawFrequentSnapshots(&draws, &limits);
+  limits.snapshot_surge_bytes = limits.snapshot_bytes;
+  limits.snapshot_copy_bytes = load * draws.LogUniform(100, 4'000);
+  // The other clients cannot tell a full cluster from a failure.
+  const bool tolerates_limit =
+      std::ranges::all_of(scenario->workloads, [](const WorkloadSpec& spec) {
+        return spec.name == "names" || spec.name == "http";
+      });
+  if (!heavy && tolerates_limit && config.bounds.memory == 0) {
+    config.bounds.memory = 400'000;
+  }
+  if (HasCrashes(options.profile) && scenario->plan.heal_at_us > 0) {
+    DrawSlowSnapshotsAndRestart(&draws, scenario);
+  }
+}
 
 void DrawMagnitudes(const SeedOptions& options, Scenario* scenario) {
   WorldConfig& config = scenario->config;

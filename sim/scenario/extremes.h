@@ -17,6 +17,11 @@ void DrawExtremesWithLargestRequests(const SeedOptions& options,
 // of magnitude. Some also get values that fill several pages of the real size.
 void DrawMagnitudes(const SeedOptions& options, Scenario* scenario);
 
+// One seed in seven gives the nodes a tiny cache for the Raft log, and little
+// memory for snapshots. If the profile has crashes, snapshots are also slow on
+// some nodes, and any node is killed or stopped meanwhile.
+void DrawSmallCache(const SeedOptions& options, Scenario* scenario);
+
 // Whether some clients send hundreds of requests at once, or very large ones.
 bool HasHeavyLoad(const Scenario& scenario);
 

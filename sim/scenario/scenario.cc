@@ -258,6 +258,7 @@ Scenario DrawScenario(const SeedOptions& options) {
   DrawExtremes(options, &scenario);
   DrawLateOperations(options, &scenario);
   DrawMagnitudes(options, &scenario);
+  DrawSmallCache(options, &scenario);
   DrawAims(options, &scenario);
   return scenario;
 }

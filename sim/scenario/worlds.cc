@@ -350,8 +350,9 @@ void DrawCalm(const SeedOptions& options, Scenario* scenario) {
 std::vector<WorldKind> MakeWorldKinds() {
   using enum Profile;
   using Additions = std::vector<WorldKind::Addition>;
-  const Additions usual = {DrawFeaturesOfWorkloads, DrawExtremes, DrawCalm,
-                           DrawMagnitudes, DrawAims};
+  const Additions usual = {DrawFeaturesOfWorkloads, DrawExtremes,   DrawCalm,
+                           DrawMagnitudes,          DrawSmallCache, DrawAims};
+  const Additions plain = {DrawSmallCache};
   Additions cleared = usual;
   cleared.insert(cleared.begin(), ClearIfHealthy);
   // These profiles depend on the clients of the cluster world.
@@ -394,13 +395,13 @@ std::vector<WorldKind> MakeWorldKinds() {
       {"past", DrawPast, usual, scripted},
       {"top", DrawTop, usual, scripted},
       {"proxies", DrawProxies, usual, scripted},
-      {"neighbors", DrawNeighbors, {}, nearby, {{kAll, "Neighbors"}}},
-      {"incidents", DrawIncidents, {}, nearby, {{kAll, "Diagnosis"}}},
+      {"neighbors", DrawNeighbors, plain, nearby, {{kAll, "Neighbors"}}},
+      {"incidents", DrawIncidents, plain, nearby, {{kAll, "Diagnosis"}}},
       {.name = kMixedWorld,
        .base = [](const SeedOptions& options) { return DrawMixed(options); },
        .then = {ClearIfHealthy, DrawFeaturesOfWorkloads, DrawOldReleases,
                 DrawExtremesWithLargestRequests, DrawCalm, DrawMagnitudes,
-                DrawAims},
+                DrawSmallCache, DrawAims},
        .without = {kQuiet, kLeases, kCorners, kAccounts},
        .required_rules =
            {{kAll,

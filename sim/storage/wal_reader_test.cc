@@ -1,6 +1,8 @@
-// WalReader must find the same log as the recovery at a node's start.
+// WalReader and Storage::Read must find the same log as the recovery at a
+// node's start.
 #include "raft/storage/wal_reader.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -14,7 +16,24 @@
 namespace raregistry::sim {
 namespace {
 
-void ExpectTheLogOfRecovery(SimDisk* disk) {
+// From every index, with budgets from one byte to many records.
+void ExpectReadsBack(raft::storage::Storage* storage,
+                     const raft::storage::ReplayedLog& log) {
+  const raft::Index last = log.state.last_index;
+  for (size_t i = 0; i < log.entries.size(); ++i) {
+    const auto piece = storage->Read(log.before + i, last, 1 + i % 7 * 300);
+    ASSERT_TRUE(piece.ok()) << piece.status();
+    ASSERT_FALSE(piece->empty());
+    ASSERT_LE(i + piece->size(), log.entries.size());
+    EXPECT_TRUE(std::equal(piece->begin(), piece->end(), &log.entries[i]));
+  }
+  if (log.before > raft::Index(0)) {
+    EXPECT_TRUE(
+        absl::IsOutOfRange(storage->Read(log.before - 1, last, 1).status()));
+  }
+}
+
+void ExpectTheLogOfRecovery(SimDisk* disk, raft::storage::Storage* storage) {
   const raft::storage::WalOwner owner{TheIdentity().cluster,
                                       TheIdentity().node};
   const std::string dir = std::string(kDataDir) + "/wal";
@@ -34,6 +53,15 @@ void ExpectTheLogOfRecovery(SimDisk* disk) {
   EXPECT_TRUE(reader.Read(middle, last, keep).ok());
   EXPECT_TRUE(absl::IsDataLoss(reader.Read(last, last + 1, keep)));
   EXPECT_TRUE(read == log.entries);
+  ExpectReadsBack(storage, log);
+
+  const auto abridged = raft::storage::RecoverWal(
+      disk, dir, owner, kDataDir, raft::storage::CorruptEnd::kRefuse, 100);
+  ASSERT_TRUE(abridged.ok()) << abridged.status();
+  EXPECT_TRUE(abridged->log.state == log.state);
+  for (const raft::Entry& entry : log.entries) {
+    EXPECT_EQ(abridged->log.TermAt(entry.index), entry.term);
+  }
 }
 
 TEST(WalReader, FollowsTruncationsRestartsReleasesAndSnapshots) {
@@ -52,15 +80,15 @@ TEST(WalReader, FollowsTruncationsRestartsReleasesAndSnapshots) {
       }
       ASSERT_TRUE(opened->storage->Append(life.NextBatch()).ok());
     }
-    ExpectTheLogOfRecovery(&disk);
+    ExpectTheLogOfRecovery(&disk, opened->storage.get());
     const LogModel& now = life.state(life.persists());
     ASSERT_TRUE(opened->storage->Release(raft::Index(now.log.size())).ok());
-    ExpectTheLogOfRecovery(&disk);
+    ExpectTheLogOfRecovery(&disk, opened->storage.get());
     raft::Persist install{.term = now.term + 1};
     install.base = {raft::Index(now.log.size() + 5), install.term};
     install.entries = {{.index = install.base.index + 1, .term = install.term}};
     ASSERT_TRUE(opened->storage->Append({install}).ok());
-    ExpectTheLogOfRecovery(&disk);
+    ExpectTheLogOfRecovery(&disk, opened->storage.get());
   }
 }
 

@@ -96,6 +96,7 @@ enum class ShapeKey : uint8_t {
   kScriptMembers = 90,
   kRandomFaults = 91,
   kMagnitudes = 92,
+  kLittleMemory = 93,
 };
 
 // The draws of one purpose. Cheap to make: make one where it is needed, keyed

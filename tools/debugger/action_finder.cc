@@ -160,9 +160,9 @@ void ActionFinder::OnStep(const registry::Event& event,
       std::max(applied_.value_or(applied), node.raft().base().index);
   applied_ = applied;
   for (raft::Index index = after + 1; index <= applied; ++index) {
-    const raft::Entry& entry = node.raft().entry(index);
-    if (entry.kind != raft::EntryKind::kCommand) continue;
-    const auto command = registry::DecodeCommand(entry.payload.view());
+    const raft::Entry* entry = node.raft().FindEntry(index);
+    if (entry == nullptr || entry->kind != raft::EntryKind::kCommand) continue;
+    const auto command = registry::DecodeCommand(entry->payload.view());
     if (!command.has_value()) continue;
     // This misses a save of `past apply` whose name this step also released.
     const auto what = registry::AccessControl::ToAudit(node.state(), *command);

@@ -354,7 +354,7 @@ void RunPrinter::Sessions(const Stop& stop) const {
 void RunPrinter::Log(const Stop& stop) const {
   const raft::Raft& raft = stop.node.raft();
   const uint64_t last = raft.last_index().value();
-  const uint64_t first = std::max(raft.base().index.value() + 1,
+  const uint64_t first = std::max(raft.evicted().value() + 1,
                                   last - std::min(last, kLogShown) + 1);
   for (uint64_t index = first; index <= last; ++index) {
     const raft::Entry& entry = raft.entry(raft::Index(index));

@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -32,14 +33,19 @@ absl::Status OnlyRead(const std::string& path) {
   return absl::PermissionDeniedError(path + ": this program only reads");
 }
 
+// Reads from `bytes`, or from `file` if that is not null.
 class ReadOnlyFile : public File {
  public:
-  explicit ReadOnlyFile(std::string_view bytes) : bytes_(bytes) {}
+  ReadOnlyFile(std::string_view bytes, File* file)
+      : bytes_(bytes), file_(file) {}
   absl::Status Read(uint64_t offset, size_t size, std::string* out) override {
+    if (file_ != nullptr) return file_->Read(offset, size, out);
     *out = bytes_.substr(std::min<uint64_t>(offset, bytes_.size()), size);
     return absl::OkStatus();
   }
-  absl::StatusOr<uint64_t> Size() override { return bytes_.size(); }
+  absl::StatusOr<uint64_t> Size() override {
+    return file_ != nullptr ? file_->Size() : bytes_.size();
+  }
   absl::Status Write(uint64_t, std::string_view) override {
     return OnlyRead("a file");
   }
@@ -49,27 +55,31 @@ class ReadOnlyFile : public File {
 
  private:
   const std::string_view bytes_;
+  File* const file_;
 };
 
-// The files of a data directory, each read once: recovery and the report see
-// the same bytes, also when a node is writing them. Takes no change.
+// The files of a data directory, such that recovery and the report see the same
+// bytes, also when a node is writing them. It copies the files that may still
+// change, and keeps open those that the node would delete next. The log may be
+// larger than the memory, so the other segments stay on the disk.
 class FilesAsRead : public Vfs {
  public:
   static absl::StatusOr<std::unique_ptr<FilesAsRead>> Take(
       Vfs* disk, const std::string& directory) {
     auto files = std::make_unique<FilesAsRead>();
+    files->disk_ = disk;
     const absl::Status folder = disk->List(directory).status();
     if (!folder.ok()) return folder;
     const absl::Status identity =
-        files->Load(disk, absl::StrCat(directory, "/", kIdentity));
+        files->Load(absl::StrCat(directory, "/", kIdentity), /*copy=*/true);
     if (!identity.ok() && !absl::IsNotFound(identity)) return identity;
     absl::Status status = files->LoadFolder(
-        disk, absl::StrCat(directory, "/", kWal), [](const std::string& name) {
+        absl::StrCat(directory, "/", kWal), [](const std::string& name) {
           return raft::storage::ParseSegmentName(name).has_value();
         });
     if (status.ok()) {
       status = files->LoadFolder(
-          disk, absl::StrCat(directory, "/", raft::storage::kSnapshotFolder),
+          absl::StrCat(directory, "/", raft::storage::kSnapshotFolder),
           [](const std::string& name) {
             return name == raft::storage::kReceivedSnapshot ||
                    raft::storage::ParseSnapshotFileName(name).has_value();
@@ -79,16 +89,28 @@ class FilesAsRead : public Vfs {
     return files;
   }
 
-  const std::string& BytesOf(const std::string& path) const {
-    return files_.at(path);
+  // Returns an empty string if the file cannot be read, and sets status().
+  std::string BytesOf(const std::string& path) {
+    std::string bytes;
+    const auto file = Open(path, OpenMode::kRead);
+    status_.Update(file.ok() ? raft::storage::ReadWhole(file->get(), &bytes)
+                             : file.status());
+    return bytes;
   }
+  const absl::Status& status() const { return status_; }
 
   absl::StatusOr<std::unique_ptr<File>> Open(const std::string& path,
                                              OpenMode mode) override {
     if (mode != OpenMode::kRead) return OnlyRead(path);
-    const auto file = files_.find(path);
-    if (file == files_.end()) return absl::NotFoundError(path);
-    return std::make_unique<ReadOnlyFile>(file->second);
+    const auto found = files_.find(path);
+    if (found == files_.end()) return absl::NotFoundError(path);
+    if (found->second.has_value()) {
+      return std::make_unique<ReadOnlyFile>(found->second->bytes,
+                                            found->second->file.get());
+    }
+    absl::StatusOr<std::unique_ptr<File>> file = disk_->Open(path, mode);
+    status_.Update(file.status());
+    return file;
   }
   absl::StatusOr<std::vector<std::string>> List(
       const std::string& path) override {
@@ -114,32 +136,47 @@ class FilesAsRead : public Vfs {
   }
 
  private:
-  absl::Status Load(Vfs* disk, const std::string& path) {
-    const absl::StatusOr<std::unique_ptr<File>> file =
-        disk->Open(path, OpenMode::kRead);
-    if (!file.ok()) return file.status();
-    return raft::storage::ReadWhole(file->get(), &files_[path]);
-  }
+  struct Held {
+    std::string bytes;
+    std::unique_ptr<File> file;  // null if `bytes` is a copy
+  };
 
-  // Those of its files that `wanted` names; of no folder nothing.
-  absl::Status LoadFolder(
-      Vfs* disk, const std::string& folder,
-      const std::function<bool(const std::string&)>& wanted) {
-    const absl::StatusOr<std::vector<std::string>> names = disk->List(folder);
-    if (absl::IsNotFound(names.status())) return absl::OkStatus();
-    if (!names.ok()) return names.status();
-    std::vector<std::string>& loaded = folders_[folder];
-    for (const std::string& name : *names) {
-      if (!wanted(name)) continue;
-      const absl::Status status = Load(disk, absl::StrCat(folder, "/", name));
-      if (!status.ok()) return status;
-      loaded.push_back(name);
-    }
+  absl::Status Load(const std::string& path, bool copy) {
+    absl::StatusOr<std::unique_ptr<File>> file =
+        disk_->Open(path, OpenMode::kRead);
+    if (!file.ok()) return file.status();
+    Held& held = files_[path].emplace();
+    if (copy) return raft::storage::ReadWhole(file->get(), &held.bytes);
+    held.file = std::move(*file);
     return absl::OkStatus();
   }
 
-  std::map<std::string, std::string> files_;  // by path
+  // Loads the files that `wanted` names. A missing folder counts as empty.
+  absl::Status LoadFolder(
+      const std::string& folder,
+      const std::function<bool(const std::string&)>& wanted) {
+    constexpr size_t kOpenFilesMax = 32;
+    absl::StatusOr<std::vector<std::string>> names = disk_->List(folder);
+    if (absl::IsNotFound(names.status())) return absl::OkStatus();
+    if (!names.ok()) return names.status();
+    std::erase_if(*names, std::not_fn(wanted));
+    for (size_t i = 0; i < names->size(); ++i) {
+      const std::string path = absl::StrCat(folder, "/", (*names)[i]);
+      const bool may_change = folder.ends_with(kWal) && i + 2 >= names->size();
+      files_[path] = std::nullopt;
+      if (!may_change && i >= kOpenFilesMax) continue;
+      const absl::Status status = Load(path, may_change);
+      if (!status.ok()) return status;
+    }
+    folders_[folder] = std::move(*names);
+    return absl::OkStatus();
+  }
+
+  Vfs* disk_ = nullptr;
+  // By path. A file without a value is opened for each use.
+  std::map<std::string, std::optional<Held>> files_;
   std::map<std::string, std::vector<std::string>> folders_;
+  absl::Status status_;
 };
 
 // Takes apart what recovery says: "FILE: offset N: WHY. WHAT TO DO".
@@ -172,6 +209,7 @@ class Reader {
   Reader(FilesAsRead* files, const std::string& directory, bool with_records)
       : files_(files), with_records_(with_records) {
     report_.directory = directory;
+    log_.bytes_max = 0;
   }
 
   absl::StatusOr<WalReport> Read() {
@@ -206,7 +244,7 @@ class Reader {
       SegmentReport segment;
       segment.file = absl::StrCat(kWal, "/", name);
       segment.sequence = *raft::storage::ParseSegmentName(name);
-      const std::string& bytes = files_->BytesOf(PathOf(segment.file));
+      const std::string bytes = files_->BytesOf(PathOf(segment.file));
       segment.file_bytes = bytes.size();
       segment.header = raft::storage::DecodeSegmentHeader(bytes);
       report_.segments.push_back(std::move(segment));
@@ -262,8 +300,9 @@ class Reader {
   // The verdict is recovery's own; the segments are then read again one by one
   // to show how each of them ends.
   void Recover() {
-    auto recovered = raft::storage::RecoverWal(files_, PathOf(kWal), owner_,
-                                               report_.directory);
+    auto recovered = raft::storage::RecoverWal(
+        files_, PathOf(kWal), owner_, report_.directory,
+        raft::storage::CorruptEnd::kRefuse, /*bytes_max=*/0);
     if (!recovered.ok()) {
       Refuse(recovered.status());
       for (const SegmentReport& segment : report_.segments) {
@@ -282,7 +321,7 @@ class Reader {
     }
     report_.state = log_.state;
     if (!log_.entries.empty()) report_.last_term = log_.entries.back().term;
-    if (!recovered.ok()) return;
+    if (!recovered.ok() || !files_->status().ok()) return;
     CHECK(log_.state == recovered->log.state);
     CHECK_EQ(report_.records, recovered->records);
     CHECK_EQ(report_.torn_bytes, recovered->torn_bytes_cut);
@@ -345,7 +384,9 @@ class Reader {
   void ReadRecords(size_t i) {
     SegmentReport& segment = report_.segments[i];
     const SegmentHeader& header = *segment.header;
-    std::string_view bytes = files_->BytesOf(PathOf(segment.file));
+    const std::string file = files_->BytesOf(PathOf(segment.file));
+    if (!files_->status().ok()) return;
+    std::string_view bytes = file;
     const bool last = i + 1 == report_.segments.size();
     const bool next_is_known = !last && IsOurs(i + 1);
     uint64_t mark = header.synced_end;
@@ -420,7 +461,10 @@ absl::StatusOr<WalReport> ReadDataDirectory(Vfs* disk,
   const absl::StatusOr<std::unique_ptr<FilesAsRead>> files =
       FilesAsRead::Take(disk, directory);
   if (!files.ok()) return files.status();
-  return Reader(files->get(), directory, with_records).Read();
+  absl::StatusOr<WalReport> report =
+      Reader(files->get(), directory, with_records).Read();
+  if (!(*files)->status().ok()) return (*files)->status();
+  return report;
 }
 
 }  // namespace raregistry::tools

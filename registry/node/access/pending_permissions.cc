@@ -67,10 +67,10 @@ std::optional<Operation> AccountChangeIn(const raft::Entry& entry) {
   return std::nullopt;
 }
 
-// The newest one in (after, through]; 0: none.
+// The newest one in (after, through] that is in memory; 0: none.
 raft::Index AccountChangeBetween(const raft::Raft& raft, raft::Index after,
                                  raft::Index through) {
-  after = std::max(after, raft.base().index);
+  after = std::max(after, raft.evicted());
   for (raft::Index index = std::min(through, raft.last_index()); index > after;
        index = index - 1) {
     if (AccountChangeIn(raft.entry(index)).has_value()) return index;
@@ -79,6 +79,10 @@ raft::Index AccountChangeBetween(const raft::Raft& raft, raft::Index after,
 }
 
 }  // namespace
+
+bool ChangesAccounts(const raft::Entry& entry) {
+  return AccountChangeIn(entry).has_value();
+}
 
 raft::Index FindAccountChange(const raft::Raft& raft, raft::Index applied,
                               raft::Index otherwise) {
@@ -102,10 +106,11 @@ raft::Index TrackAccountChange(const raft::Raft& raft, const raft::Input& input,
       receive == nullptr ? nullptr
                          : std::get_if<raft::AppendRequest>(&receive->message);
   const bool appends = append != nullptr && !append->entries.empty();
-  if (newest > std::max(applied, raft.base().index) &&
-      (newest > last ||
-       (appends && !AccountChangeIn(raft.entry(newest)).has_value()))) {
-    return AccountChangeBetween(raft, applied, last);
+  if (newest > std::max(applied, raft.evicted()) &&
+      (newest > last || (appends && !ChangesAccounts(raft.entry(newest))))) {
+    const bool unknown = raft.evicted() > std::max(applied, raft.base().index);
+    return std::max(unknown ? raft.evicted() : raft::Index(),
+                    AccountChangeBetween(raft, applied, last));
   }
   if (!appends) return newest;
   const raft::Index first =
@@ -125,7 +130,7 @@ bool PermissionsAreOutdated(const raft::Raft& raft, raft::Index applied,
 
 bool MayAffectAdministrator(const raft::Raft& raft, raft::Index applied,
                             std::string_view secret_sha256) {
-  if (applied < raft.base().index) return true;
+  if (applied < raft.evicted()) return true;
   for (raft::Index index = applied + 1; index <= raft.last_index(); ++index) {
     const std::optional<Operation> change = AccountChangeIn(raft.entry(index));
     if (!change.has_value()) continue;

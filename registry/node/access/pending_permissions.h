@@ -27,13 +27,16 @@ inline bool HasAccessRulesOfVersion4(const raft::Config& config) {
   return config.versions.understands >= raft::Version(4);
 }
 
-// The newest entry after `applied` that changes accounts; `otherwise` if there
-// is none. O(entries).
+bool ChangesAccounts(const raft::Entry& entry);
+
+// The newest entry in memory after `applied` that changes accounts, or
+// `otherwise` if that is higher. O(entries).
 raft::Index FindAccountChange(const raft::Raft& raft, raft::Index applied,
                               raft::Index otherwise);
 
 // The value of `newest` after Raft has stepped `input`. O(entries of `input`),
-// unless the step has removed the entry at `newest`.
+// unless the step has removed the entry at `newest`. In that case, the last
+// evicted entry counts as a change.
 raft::Index TrackAccountChange(const raft::Raft& raft, const raft::Input& input,
                                raft::Index applied, raft::Index newest);
 
@@ -43,7 +46,7 @@ bool PermissionsAreOutdated(const raft::Raft& raft, raft::Index applied,
                             raft::Index newest);
 
 // Whether a pending change could take this secret, or a permission, from the
-// account `admin`. O(entries).
+// account `admin`. Any evicted entry could. O(entries).
 bool MayAffectAdministrator(const raft::Raft& raft, raft::Index applied,
                             std::string_view secret_sha256);
 

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -79,6 +80,13 @@ class NodeHarness {
     for (Effect& effect : effects) {
       if (auto* persist = std::get_if<raft::Persist>(&effect)) {
         disks_[i].push_back(persist->token);
+        for (raft::Entry& entry : persist->entries) {
+          logs_[i][entry.index] = std::move(entry);
+        }
+      } else if (auto* read = std::get_if<raft::ReadEntries>(&effect)) {
+        reads_.emplace_back(i, *read);
+      } else if (std::holds_alternative<raft::LogUnreadable>(effect)) {
+        halted_.insert(i);
       } else if (auto* write = std::get_if<WriteSnapshot>(&effect)) {
         slices_.push_back(std::move(*write));
       } else if (auto* send = std::get_if<raft::Send>(&effect)) {
@@ -95,6 +103,9 @@ class NodeHarness {
   // A node that is cut off neither sends nor receives.
   void CutOff(size_t i) { cut_off_.insert(i); }
   void HealAll() { cut_off_.clear(); }
+  // The node's disk no longer returns its Raft log.
+  void LoseLog(size_t i) { logs_.erase(i); }
+  bool halted(size_t i) const { return halted_.contains(i); }
 
   // Delivers what is under way and finishes what the disks hold, turn by turn,
   // until nothing moves.
@@ -112,6 +123,11 @@ class NodeHarness {
         Step(i, raft::PersistDone{token});
         moved = true;
       }
+    }
+    for (const auto& [i, asked] : std::exchange(reads_, {})) {
+      if (halted(i)) continue;
+      Step(i, raft::EntriesRead{asked, ReadBack(i, asked)});
+      moved = true;
     }
     for (Packet& packet : std::exchange(network_, {})) {
       if (cut_off_.contains(packet.from) || cut_off_.contains(packet.to)) {
@@ -247,10 +263,26 @@ class NodeHarness {
     raft::Message message;
   };
 
+  raft::LogPiece ReadBack(size_t i, const raft::ReadEntries& asked) {
+    std::vector<raft::Entry> piece;
+    uint64_t bytes = 0;
+    for (raft::Index at = asked.after.index + 1;
+         at <= asked.through &&
+         bytes < nodes_[i].raft().config().limits.read_bytes();
+         ++at) {
+      if (!logs_[i].contains(at)) return nullptr;
+      bytes += raft::EntryBytes(piece.emplace_back(logs_[i][at]));
+    }
+    return std::make_shared<const std::vector<raft::Entry>>(std::move(piece));
+  }
+
   raft::Time now_{1'000'000};
   NodeConfig config_;
   std::vector<Node> nodes_;
   std::vector<std::deque<raft::PersistToken>> disks_;
+  std::map<size_t, std::map<raft::Index, raft::Entry>> logs_;
+  std::vector<std::pair<size_t, raft::ReadEntries>> reads_;
+  std::set<size_t> halted_;
   std::vector<Packet> network_;
   std::vector<WriteSnapshot> slices_;
   std::set<size_t> cut_off_;

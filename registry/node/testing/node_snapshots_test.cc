@@ -143,7 +143,6 @@ TEST_F(SlicePauseTest, IsNoneWhereTheSnapshotMakesRoom) {
 class KeptLogTest : public testing::Test {
  protected:
   static constexpr uint64_t kEvery = 8'000;
-  static constexpr uint64_t kEntries = 6;  // that make kEvery / kKeptLogPart
 
   KeptLogTest() { Write(CreateRegistry{"r", RegistryKind::kUnique}); }
 
@@ -177,22 +176,24 @@ class KeptLogTest : public testing::Test {
   size_t written = 0;
 };
 
-TEST_F(KeptLogTest, IsASmallPartOfWhatTheSnapshotCovers) {
+TEST_F(KeptLogTest, ReachesBackToThePreviousSnapshot) {
   for (int round = 0; round < 3; ++round) {
+    const raft::Index before = RaftOf(leader).snapshot().index;
     const raft::Index taken = NextSnapshot();
     for (size_t i = 0; i < 3; ++i) {
       EXPECT_EQ(RaftOf(i).snapshot().index, taken) << i;
-      EXPECT_NEAR(taken - RaftOf(i).base().index, kEntries, 1) << i;
+      EXPECT_EQ(RaftOf(i).base().index, before) << i;
     }
   }
 }
 
 TEST_F(KeptLogTest, HasWhatAFollowerLacksBackToTheSnapshotBefore) {
-  NextSnapshot();
+  const raft::Index first = NextSnapshot();
   const size_t away = (leader + 1) % 3;
   world.CutOff(away);
   const raft::Index second = NextSnapshot();
-  EXPECT_EQ(RaftOf(leader).base().index, RaftOf(away).last_index());
+  EXPECT_EQ(RaftOf(leader).base().index, first);
+  world.Run(RaftOf(leader).config().election);
   NextSnapshot();
   EXPECT_EQ(RaftOf(leader).base().index, second);
 }

@@ -121,20 +121,10 @@ class LimitsTest(unittest.TestCase):
         return slow
 
     def test_a_slow_follower_needs_only_one_snapshot(self):
-        slow = self.catch_up_slowly(SLOW_ELECTIONS)
+        slow = self.catch_up_slowly(SLOW_ELECTIONS + "memory_mib = 84\n")
         self.assertEqual(self.counter(slow, "snapshots_installed"), 1)
         metrics = self.cluster.metrics(self.leader)
         self.assertEqual(metrics["catch_ups_abandoned_total"], 0)
-
-    def test_the_leader_reports_a_follower_beyond_the_bound(self):
-        slow = self.catch_up_slowly(SLOW_ELECTIONS + "memory_mib = 84\n")
-        metrics = self.cluster.metrics(self.leader)
-        # If the link is held for seconds, the leader may send a newer snapshot,
-        # which the writes then outrun too. CatchUpLogTest checks the exact count.
-        self.assertGreaterEqual(metrics["catch_ups_abandoned_total"], 1)
-        line = self.cluster.nodes[self.leader].await_log("cannot catch up")
-        self.assertIn(f"n{slow} ", line)
-        self.assertIn("the 1 MiB", line)
 
 
 class ConnectionsTest(unittest.TestCase):

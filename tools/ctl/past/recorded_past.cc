@@ -100,8 +100,10 @@ class RecordedPast {
     // The node has installed a snapshot.
     if (range.last < node.raft().base().index) return BeginRange(node);
     while (range.last < std::min(applied, node.raft().last_index())) {
+      const raft::Entry* entry = node.raft().FindEntry(range.last + 1);
+      if (entry == nullptr) return BeginRange(node);
       range.committed = ++range.last;
-      kept_->entries.emplace(range.last, node.raft().entry(range.last));
+      kept_->entries.emplace(range.last, *entry);
     }
     progress_(applied);
   }

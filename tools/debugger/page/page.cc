@@ -154,10 +154,13 @@ void Page::AddLog(const Stop& stop) {
   const raft::Raft& raft = stop.node.raft();
   committed_ = std::max(committed_, raft.base().index);
   for (; committed_ < raft.commit(); ++committed_) {
-    const raft::Entry& entry = raft.entry(committed_ + 1);
-    log_.push_back({static_cast<int64_t>(entry.index.value()),
+    const raft::Entry* entry = raft.FindEntry(committed_ + 1);
+    // An evicted entry is shown when the node reads it back to apply it.
+    if (entry == nullptr && committed_ >= stop.node.state().applied()) return;
+    if (entry == nullptr) continue;
+    log_.push_back({static_cast<int64_t>(entry->index.value()),
                     Since(stop.turn.at),
-                    texts_.Number(Words(entry, stop.turn.founding))});
+                    texts_.Number(Words(*entry, stop.turn.founding))});
   }
 }
 

@@ -1,4 +1,4 @@
-// The limit on the memory of the Raft log, at nodes whose snapshots hang.
+// Nodes with little memory whose snapshots hang, so that their Raft logs grow.
 #include <algorithm>
 #include <set>
 #include <string>
@@ -12,9 +12,10 @@ namespace {
 
 using raft::Millis;
 
-class LogMemoryTest : public testing::Test {
+class LongLogTest : public testing::Test {
  protected:
   static constexpr uint64_t kMemory = 200'000;
+  static constexpr uint64_t kCacheBytes = 20'000;
 
   void Start(raft::Behavior behavior = {}) {
     for (size_t i = 0; i < world.size(); ++i) {
@@ -23,6 +24,8 @@ class LogMemoryTest : public testing::Test {
           .cluster = raft::ClusterId(77),
           .memory = kMemory,
           .limits = {.snapshot_bytes = 4'000, .snapshot_surge_bytes = 4'000}};
+      config.limits.snapshot_copy_bytes = copy_bytes;
+      config.raft.limits.cache_bytes = kCacheBytes;
       config.raft.behavior = behavior;
       config.raft.limits.append_bytes = 2'000;
       config.raft.limits.inflight_bytes = 4'000;
@@ -73,16 +76,18 @@ class LogMemoryTest : public testing::Test {
     }
     return true;
   }
+  // The part of the Raft log that is in memory.
   uint64_t LogBytes(size_t node) {
     const raft::Raft& raft = world.node(node).raft();
     uint64_t bytes = 0;
-    for (raft::Index i = raft.base().index + 1; i <= raft.last_index(); ++i) {
+    for (raft::Index i = raft.evicted() + 1; i <= raft.last_index(); ++i) {
       bytes += raft::EntryBytes(raft.entry(i));
     }
     return bytes;
   }
 
   NodeHarness world{3};
+  uint64_t copy_bytes = Limits().snapshot_copy_bytes;
   size_t leader = 0;
   size_t first = 0;
   size_t second = 0;
@@ -94,23 +99,130 @@ class LogMemoryTest : public testing::Test {
   uint64_t last = 0;
 };
 
-TEST_F(LogMemoryTest, FollowersOfRelease17AcceptEverything) {
+// The follower `first` pauses applying for its snapshot, which hangs.
+class PausedFollowerTest : public LongLogTest {
+ protected:
+  PausedFollowerTest() {
+    copy_bytes = 1'000;
+    Start();
+    for (int i = 0; i < kKeys; ++i) {
+      Write(Register{"r", std::to_string(i), std::string(1'000, 'v')});
+    }
+    hung = {first};
+    for (int i = 0; i < 2 * kKeys; ++i) {
+      Write(UpdateValue{.registry = "r",
+                        .key = std::to_string(i % kKeys),
+                        .change = SetValue{std::string(1'000, 'w')}});
+    }
+    Run(200);
+  }
+  static constexpr int kKeys = 40;
+};
+
+TEST_F(LongLogTest, AMajorityWithHungSnapshotsAcknowledgesWithinItsCache) {
+  Start();
+  hung = {first, second};
+  EXPECT_TRUE(Load());
+  EXPECT_LE(LogBytes(first), kCacheBytes + 2'000);
+  EXPECT_GT(world.node(first).raft().evicted(),
+            world.node(first).raft().snapshot().index);
+}
+
+TEST_F(LongLogTest, OnlyLargeCommandsAreSlowedForAMajorityWithLongLogs) {
+  Start();
+  hung = {first};
+  EXPECT_TRUE(Load());
+  Run(200);
+  EXPECT_FALSE(world.node(leader).SlowsLargeCommands());
+  hung = {first, second};
+  EXPECT_TRUE(Load());
+  Run(200);
+  EXPECT_TRUE(world.node(leader).SlowsLargeCommands());
+  hung.clear();
+  Run(2'000);
+  EXPECT_FALSE(world.node(leader).SlowsLargeCommands());
+}
+
+TEST_F(LongLogTest, GrowthIsRefusedWhileTheSnapshotsOfAMajorityFail) {
+  Start();
+  failing = {first, second};
+  for (int i = 0; i < 2'000; ++i) {
+    Overwrite();
+    if (!world.RefusalOf(last).empty()) break;
+  }
+  EXPECT_EQ(world.As<Failure>(last).error, Error::kNoSpace);
+  const uint64_t deletion = Write(Unregister{.registry = "r", .key = "k"});
+  EXPECT_EQ(world.As<CommandReply>(deletion).error, Error::kOk);
+}
+
+TEST_F(LongLogTest, AFollowerCatchesUpFromTheLeadersDisk) {
+  Start();
+  hung = {leader};
+  world.CutOff(first);
+  for (int i = 0; i < 30; ++i) Overwrite();
+  const raft::Raft& raft = world.node(leader).raft();
+  ASSERT_GT(raft.evicted(), world.node(first).raft().last_index());
+  world.HealAll();
+  Run(500);
+  EXPECT_EQ(world.node(first).state().applied(), raft.last_index());
+  EXPECT_EQ(world.node(first).state().digest(),
+            world.node(leader).state().digest());
+}
+
+TEST_F(PausedFollowerTest, KeepsAcknowledgingAndReadsItsBacklogBack) {
+  const Node& paused = world.node(first);
+  ASSERT_TRUE(paused.WaitsForMemory());
+  EXPECT_GT(paused.raft().evicted(), paused.state().applied());
+  world.CutOff(second);
+  Overwrite();
+  EXPECT_EQ(world.As<CommandReply>(last).error, Error::kOk);
+  hung.clear();
+  Run(2'000);
+  EXPECT_EQ(paused.state().digest(), world.node(leader).state().digest());
+}
+
+TEST_F(PausedFollowerTest, SendsReadersElsewhere) {
+  const uint64_t read = world.Ask(first, ReadRequest{Lookup{"r", "k"}});
+  Run(200);
+  EXPECT_NE(world.As<Failure>(read).error, Error::kOk);
+}
+
+TEST_F(PausedFollowerTest, HaltsIfItsBacklogIsUnreadable) {
+  world.LoseLog(first);
+  hung.clear();
+  Run(2'000);
+  EXPECT_TRUE(world.halted(first));
+}
+
+TEST_F(PausedFollowerTest, CostsNoSessionWhenTheLeaderFails) {
+  world.CutOff(leader);
+  Run(1'500);
+  EXPECT_EQ(world.KeepAlive(world.Leader(), session), Error::kOk);
+}
+
+// Recordings and simulations of release 1.8 need its behavior.
+class WithholdingTest : public LongLogTest {
+ protected:
+  static constexpr raft::Behavior k18{raft::Release::k1_8};
+};
+
+TEST_F(WithholdingTest, FollowersOfRelease17AcceptEverything) {
   Start(raft::Behavior(raft::Release::k1_7));
   hung = {first, second};
   EXPECT_TRUE(Load());
   EXPECT_GT(LogBytes(first), kMemory);
 }
 
-TEST_F(LogMemoryTest, OneLaggingFollowerSlowsNobody) {
-  Start();
+TEST_F(WithholdingTest, OneLaggingFollowerSlowsNobody) {
+  Start(k18);
   hung = {first};
   EXPECT_TRUE(Load());
   EXPECT_TRUE(world.node(first).WaitsForMemory());
   EXPECT_LT(LogBytes(first), kMemory / 2);
 }
 
-TEST_F(LogMemoryTest, ALaggingMajorityDelaysOnlyWrites) {
-  Start();
+TEST_F(WithholdingTest, ALaggingMajorityDelaysOnlyWrites) {
+  Start(k18);
   hung = {first, second};
   EXPECT_FALSE(Load());
   Run(10'000);
@@ -123,16 +235,16 @@ TEST_F(LogMemoryTest, ALaggingMajorityDelaysOnlyWrites) {
   EXPECT_EQ(world.As<CommandReply>(last).error, Error::kOk);
 }
 
-TEST_F(LogMemoryTest, ALateKeepAliveDoesNotWaitForACommit) {
-  Start();
+TEST_F(WithholdingTest, ALateKeepAliveDoesNotWaitForACommit) {
+  Start(k18);
   hung = {first, second};
   EXPECT_FALSE(Load());
   Run(30'000);
   EXPECT_EQ(world.KeepAlive(leader, session), Error::kOk);
 }
 
-TEST_F(LogMemoryTest, DeletionsPassWhileAllSnapshotsFail) {
-  Start();
+TEST_F(WithholdingTest, DeletionsPassWhileAllSnapshotsFail) {
+  Start(k18);
   failing = {leader, first, second};
   do {
     Overwrite();
@@ -142,8 +254,8 @@ TEST_F(LogMemoryTest, DeletionsPassWhileAllSnapshotsFail) {
   EXPECT_EQ(world.As<CommandReply>(deletion).error, Error::kOk);
 }
 
-TEST_F(LogMemoryTest, AFailedSnapshotIsRetriedWithoutNewEntries) {
-  Start();
+TEST_F(WithholdingTest, AFailedSnapshotIsRetriedWithoutNewEntries) {
+  Start(k18);
   failing = {first, second};
   EXPECT_FALSE(Load());
   EXPECT_LT(LogBytes(first), kMemory / 2);
@@ -153,8 +265,8 @@ TEST_F(LogMemoryTest, AFailedSnapshotIsRetriedWithoutNewEntries) {
   EXPECT_EQ(world.As<CommandReply>(last).error, Error::kOk);
 }
 
-TEST_F(LogMemoryTest, ANewLeaderCommitsItsFirstEntry) {
-  Start();
+TEST_F(WithholdingTest, ANewLeaderCommitsItsFirstEntry) {
+  Start(k18);
   failing = {first, second};
   EXPECT_FALSE(Load());
   hung = {first, second};
@@ -163,8 +275,8 @@ TEST_F(LogMemoryTest, ANewLeaderCommitsItsFirstEntry) {
   EXPECT_EQ(world.KeepAlive(world.Leader(), session), Error::kOk);
 }
 
-TEST_F(LogMemoryTest, AMembershipChangeIsCommitted) {
-  Start();
+TEST_F(WithholdingTest, AMembershipChangeIsCommitted) {
+  Start(k18);
   hung = {first, second};
   EXPECT_FALSE(Load());
   // The change follows more entries than the window holds.
@@ -177,8 +289,8 @@ TEST_F(LogMemoryTest, AMembershipChangeIsCommitted) {
   EXPECT_EQ(world.node(leader).raft().peers().size(), 1U);
 }
 
-TEST_F(LogMemoryTest, AFullLeaderHandsOver) {
-  Start();
+TEST_F(WithholdingTest, AFullLeaderHandsOver) {
+  Start(k18);
   hung = {leader};
   EXPECT_FALSE(Load());
   EXPECT_LT(LogBytes(leader), kMemory / 2);
@@ -186,8 +298,8 @@ TEST_F(LogMemoryTest, AFullLeaderHandsOver) {
   EXPECT_NE(world.Leader(), leader);
 }
 
-TEST_F(LogMemoryTest, ALongLogDelaysTheLeadersSnapshot) {
-  Start();
+TEST_F(WithholdingTest, ALongLogDelaysTheLeadersSnapshot) {
+  Start(k18);
   const auto stores_piece = [this] {
     const raft::Raft& raft = world.node(leader).raft();
     Effects effects;
