@@ -20,13 +20,13 @@ uint64_t CachedBytes(const raft::Raft& raft, raft::Index after,
 }
 
 // Entries stay while they are not durable, and on a leader until they are
-// committed. A mark may lie one entry away from where it should.
-std::string WhyWrongCache(const raft::Raft& raft) {
+// committed. Those up to `settled` were both when the current turn began. A
+// mark may lie one entry away from where it should.
+std::string WhyWrongCache(const raft::Raft& raft, raft::Index settled) {
   if (raft.evicted() > std::max(raft.stable_index(), raft.base().index)) {
     return "it has evicted entries that are not durable";
   }
   const raft::Limits& limits = raft.config().limits;
-  const raft::Index settled = std::min(raft.stable_index(), raft.commit());
   // No simulated log reaches the default size.
   if (limits.cache_bytes == raft::kCacheBytesMax) return "";
   const uint64_t bytes = CachedBytes(raft, raft.evicted() + 1, settled);
@@ -70,8 +70,7 @@ std::string WhyWrongLogIsKept(const registry::Node& node, raft::Index before) {
     return begins + ", after a snapshot that it sends, and it reports nothing";
   }
   if (node.behavior().reads_log_back()) {
-    if (base > before) return begins + ", after its previous snapshot";
-    return WhyWrongCache(raft);
+    return base > before ? begins + ", after its previous snapshot" : "";
   }
   // The first entry is needed, and may have any size.
   if (base >= raft.stable_index()) return "";
@@ -110,7 +109,10 @@ std::string SyncsChecker::OnSynced(const registry::Node& node) {
 
 std::string LogBytesChecker::OnTurnEnd(const registry::Node& node) {
   const raft::Raft& raft = node.raft();
-  if (node.behavior().reads_log_back()) return WhyWrongCache(raft);
+  if (node.behavior().reads_log_back()) {
+    const raft::Index settled = std::min(raft.stable_index(), raft.commit());
+    return WhyWrongCache(raft, std::exchange(last_, settled));
+  }
   const raft::Limits& leader = raft.config().limits;
   const registry::Limits& limits = node.limits();
   // No simulated log reaches the default limits.
