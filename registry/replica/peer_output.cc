@@ -76,8 +76,13 @@ uint64_t PeerOutput::RoomForLargeEntries(raft::Time now) const {
   return most - std::min(most, queued_ + held_bytes());
 }
 
+// The kernel takes 64 KiB at a time, so recent() is often 0 on a narrow link
+// that advances well.
 bool PeerOutput::KeepsUp() const {
-  return queued_ + held_bytes() <= 8 * recent();
+  constexpr raft::Duration kPauseMax = raft::Millis(3'000);
+  const uint64_t waiting = queued_ + held_bytes();
+  return waiting <= 8 * recent() || (waiting <= 2 * kNarrowBytesMax &&
+                                     sent_at_ < advanced_at_ + kPauseMax);
 }
 
 void PeerOutput::Hold(ConnectionId flow, Frame frame) {

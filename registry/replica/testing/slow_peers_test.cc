@@ -132,6 +132,28 @@ TEST_F(SlowPeersTest, ABurstOfWritesWaitsOutsideTheLog) {
   EXPECT_FALSE(replayed->mismatch.has_value());
 }
 
+TEST_F(SlowPeersTest, SmallWritesPassABurstOfLargeWrites) {
+  Start();
+  world.peer_bytes_per_second = kTwoMegabits;
+  WriteValues(100, 60'000);
+  for (int i = 0; i < 5; ++i) {
+    Submit(&bystander, Register{"r", "small" + std::to_string(i)});
+    world.Run(raft::Millis(1'500));
+    EXPECT_EQ(Successes(bystander), 1U) << i;
+  }
+  EXPECT_GT(Successes(writer), 5U);
+}
+
+TEST(PeerOutputTest, ALinkKeepsUpBetweenTwoLumpsButNotWhenFrozen) {
+  const raft::Time start(1'000'000);
+  PeerOutput output(32 << 10, 0);
+  output.OnSent(200'000, 136'000, start);
+  output.OnSent(0, 136'000, start + raft::Millis(1'500));
+  EXPECT_TRUE(output.KeepsUp());
+  output.OnSent(0, 136'000, start + raft::Millis(4'000));
+  EXPECT_FALSE(output.KeepsUp());
+}
+
 TEST_F(SlowPeersTest, AFollowerCatchesUpFromTheLog) {
   CatchUpWhileNeeded();
   EXPECT_EQ(world.Counter(follower, "snapshots_installed"), 0U);
