@@ -75,8 +75,9 @@ TEST(SmokeTest, SeedsOfAllFaults) {
   uint64_t unknown = 0;
   uint64_t with_features = 0;
   for (uint64_t seed = 1; seed <= kSeeds; ++seed) {
+    const Scenario scenario = DrawScenario({.seed = seed});
     const SimulationResult result =
-        Simulate(DrawScenario({.seed = seed}), {.counts_judgments = true});
+        Simulate(scenario, {.counts_judgments = true});
     for (const Violation& violation : result.violations) {
       ADD_FAILURE() << ToString(violation.kind) << ", " << violation.checker
                     << ": " << violation.text
@@ -89,10 +90,14 @@ TEST(SmokeTest, SeedsOfAllFaults) {
     }
     hurt += result.leaders_lost() > 0 || result.unsynced_bytes_lost > 0;
     unknown += result.linearizability_unknown;
-    with_features += std::ranges::any_of(result.counts, [](const auto& count) {
-      return count.second > 0 && (count.first == "snapshots_installed" ||
-                                  count.first == "members_changed");
-    });
+    // With a small cache, followers catch up from the leader's disk instead.
+    const bool evicts =
+        scenario.config.bounds.raft.cache_bytes < raft::kCacheBytesMax;
+    with_features +=
+        evicts || std::ranges::any_of(result.counts, [](const auto& count) {
+          return count.second > 0 && (count.first == "snapshots_installed" ||
+                                      count.first == "members_changed");
+        });
     probes |= result.probes;
     for (const auto& [name, count] : result.faults) faults[name] += count;
     for (const auto& [name, count] : result.counts) counts[name] += count;

@@ -11,6 +11,24 @@
 #include "registry/replica/replica_connections.h"
 
 namespace raregistry::registry {
+namespace {
+
+// The entries that Raft holds back, because it probes the follower's log or has
+// a full window. A link looks idle meanwhile. Raft's estimate is too coarse for
+// the newest entries.
+uint64_t UnsentBytes(const raft::Raft& raft, const raft::Follower& follower) {
+  constexpr int kCountedMax = 32;
+  const raft::Index sent = follower.progress.next() - 1;
+  const raft::Index cached = std::max(sent, raft.evicted());
+  raft::Index index = raft.last_index();
+  uint64_t bytes = 0;
+  for (int i = 0; i < kCountedMax && index > cached; ++i, index = index - 1) {
+    bytes += raft::EntryBytes(raft.entry(index));
+  }
+  return bytes + raft.BytesBetween(sent, index);
+}
+
+}  // namespace
 
 // Heartbeats and their replies cannot overtake a frame, so the node counts the
 // frame's arriving bytes as a heartbeat or a reply. Without this rule:
@@ -168,6 +186,7 @@ uint64_t ReplicaConnections::RoomForLargeCommands() {
               .keeps_up = output->KeepsUp() && !voter.follower.stalled &&
                           !voter.follower.needs_snapshot()};
     }
+    link.room -= std::min(link.room, UnsentBytes(raft, voter.follower));
   }
   const size_t needed =
       raft.members().Count(raft::Half::kAfter, raft::Standing::kVoter) / 2;

@@ -243,7 +243,11 @@ void DrawSmallCache(const SeedOptions& options, Scenario* scenario) {
   if (!heavy && tolerates_limit && config.bounds.memory == 0) {
     config.bounds.memory = 400'000;
   }
-  if (HasCrashes(options.profile) && scenario->plan.heal_at_us > 0) {
+  // These two worlds judge their own faults, and no others.
+  const bool takes_faults = FindWorkload(*scenario, "neighbors") == nullptr &&
+                            FindWorkload(*scenario, "incidents") == nullptr;
+  if (takes_faults && HasCrashes(options.profile) &&
+      scenario->plan.heal_at_us > 0) {
     DrawSlowSnapshotsAndRestart(&draws, scenario);
   }
 }

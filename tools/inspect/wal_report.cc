@@ -458,8 +458,14 @@ class Reader {
 absl::StatusOr<WalReport> ReadDataDirectory(Vfs* disk,
                                             const std::string& directory,
                                             bool with_records) {
-  const absl::StatusOr<std::unique_ptr<FilesAsRead>> files =
-      FilesAsRead::Take(disk, directory);
+  // A running node shortens its last segment when it begins the next one.
+  constexpr int kAttempts = 5;
+  absl::StatusOr<std::unique_ptr<FilesAsRead>> files;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    const auto before = disk->List(absl::StrCat(directory, "/", kWal));
+    files = FilesAsRead::Take(disk, directory);
+    if (disk->List(absl::StrCat(directory, "/", kWal)) == before) break;
+  }
   if (!files.ok()) return files.status();
   absl::StatusOr<WalReport> report =
       Reader(files->get(), directory, with_records).Read();

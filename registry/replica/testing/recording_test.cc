@@ -106,10 +106,12 @@ TEST_F(RecordingTest, OutlivesTheProcess) {
 
 TEST_F(RecordingTest, OutlivesTheSnapshotsOfAQuietNode) {
   const size_t quiet = (leader + 1) % 3;
+  // Many connections would not fit into a checkpoint of this small recorder.
+  ReplicaHarness::Outsider* reader = world.Client(quiet);
   for (int backups = 0; backups < 5; ++backups) {
     Work(1);
     world.Run(raft::Millis(100));
-    world.Ask<ReadReply>(world.Client(quiet), ReadRequest{Backup{}});
+    world.Ask<ReadReply>(reader, ReadRequest{Backup{}});
     const auto& node = world.replica(quiet).node();
     ASSERT_EQ(node.raft().snapshot().index, node.state().applied());
     EXPECT_EQ(Replay(Save(quiet)).digest, node.state().digest());
@@ -118,6 +120,7 @@ TEST_F(RecordingTest, OutlivesTheSnapshotsOfAQuietNode) {
       world.Kill(quiet);
       Boot(quiet);
       world.Run(raft::Millis(200));
+      reader = world.Client(quiet);
     }
   }
 }

@@ -151,6 +151,7 @@ TEST(ReplicaLogTest, ABootLeavesMostOfWhatTheSnapshotCoversOnTheDisk) {
   ReplicaHarness cluster(1);
   ReplicaOptions options = cluster.Options(0);
   options.limits.snapshot_bytes = 80 << 10;
+  options.raft_limits.cache_bytes = 4 * options.limits.snapshot_bytes;
   ASSERT_TRUE(cluster.Boot(0, options).ok());
   cluster.Leader();
   ReplicaHarness::Outsider* client = cluster.Client(0);
@@ -162,13 +163,12 @@ TEST(ReplicaLogTest, ABootLeavesMostOfWhatTheSnapshotCoversOnTheDisk) {
     cluster.Do(client, In(session, i, write));
   }
   const StateDigest digest = cluster.replica(0).node().state().digest();
-  const raft::EntryId base = cluster.replica(0).node().raft().base();
   cluster.Kill(0);
   ASSERT_TRUE(cluster.Boot(0, options).ok());
   const raft::Raft& raft = cluster.replica(0).node().raft();
-  EXPECT_EQ(raft.base(), base);
-  EXPECT_EQ(raft.snapshot().index - raft.base().index, 10u);
   cluster.Leader();
+  EXPECT_GT(raft.snapshot().index - raft.base().index, 70u);
+  EXPECT_LE(raft.snapshot().index - raft.evicted(), 10u);
   EXPECT_EQ(cluster.replica(0).node().state().digest(), digest);
 }
 

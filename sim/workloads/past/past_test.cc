@@ -11,7 +11,8 @@ namespace {
 
 TEST(PastWorldTest, KeepsReadsAndRestoresUnderFaults) {
   std::map<std::string, uint64_t> counts;
-  for (uint64_t seed = 1; seed <= 10; ++seed) {
+  // Few seeds rescue an allocation, as seed 18 does.
+  for (const uint64_t seed : {1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 18}) {
     Scenario scenario = DrawWorld("past", {.seed = seed});
     for (WorkloadSpec& spec : scenario.workloads) {
       // The next test has these two rules.
