@@ -1,7 +1,6 @@
 #include "registry/replica/intake.h"
 
 #include <algorithm>
-#include <utility>
 #include <variant>
 
 #include "registry/protocol/counters.h"
@@ -13,6 +12,10 @@ namespace {
 constexpr uint64_t kQueuedRequestBytes = sizeof(ClientReceived) + 128;
 // Larger commands get none of the reserve.
 constexpr size_t kReservedCommandBytes = 4 << 10;
+
+size_t SizeOf(const ClientReceived& command) {
+  return std::get<CommandRequest>(command.request.body).command.size();
+}
 
 }  // namespace
 
@@ -27,11 +30,10 @@ Intake::Verdict Intake::Offer(const ClientReceived& received,
   const size_t size = command == nullptr ? 0 : command->command.size();
   FairQueue<ClientReceived>& queue = command == nullptr ? others_ : commands_;
   // A short command may overtake a large one for which there is no room.
-  const bool others_first =
-      command == nullptr ? others_.ready() : HasCommandFor(node);
-  if (!others_first && !queue.Has(received.connection) &&
-      !queue.paused(received.connection) && node.TakesRequests() &&
-      (command == nullptr || HasRoomFor(size, node))) {
+  if (!queue.Has(received.connection) && !queue.paused(received.connection) &&
+      node.TakesRequests() &&
+      (command == nullptr ? !others_.ready()
+                          : HasRoomFor(size, node) && !HasCommandFor(node))) {
     if (command != nullptr) UseLinkRoom(received);
     return Verdict::kPass;
   }
@@ -47,26 +49,33 @@ Intake::Verdict Intake::Offer(const ClientReceived& received,
   return Verdict::kQueued;
 }
 
+// While a large command waits for the links, small commands get only their
+// allowance, so that the links drain.
 bool Intake::HasRoomFor(size_t command_bytes, const Node& node) const {
+  const bool large_waits = link_room_.large == 0 && commands_.ready() &&
+                           SizeOf(commands_.front()) > kLargeCommandBytes;
   const bool fits_links =
       command_bytes > kLargeCommandBytes
           ? link_room_.any > 0 && link_room_.large > 0
-          : link_room_.any > 0 || node.LetsSmallCommandPass();
+          : (link_room_.any > 0 && !large_waits) || node.LetsSmallCommandPass();
   return fits_links && node.HasRoomFor(command_bytes);
 }
 
 // A large command for which there is no room must not hold up small ones.
 std::optional<ConnectionId> Intake::NextCommand(const Node& node) const {
   constexpr size_t kOvertakenMax = 256;
-  const bool overtakes = node.behavior().paces_large_commands();
-  bool first = true;
-  return commands_.Find(
-      overtakes ? kOvertakenMax : 1, [&](const ClientReceived& received) {
-        const size_t size =
-            std::get<CommandRequest>(received.request.body).command.size();
-        return (std::exchange(first, false) || size <= kLargeCommandBytes) &&
-               HasRoomFor(size, node);
-      });
+  const auto fits = [&](const ClientReceived& command) {
+    return HasRoomFor(SizeOf(command), node);
+  };
+  const std::optional<ConnectionId> first = commands_.Find(1, fits);
+  if (first.has_value() || !commands_.ready() ||
+      !node.behavior().paces_large_commands() ||
+      SizeOf(commands_.front()) <= kLargeCommandBytes || !HasRoomFor(0, node)) {
+    return first;
+  }
+  return commands_.Find(kOvertakenMax, [&](const ClientReceived& command) {
+    return SizeOf(command) <= kLargeCommandBytes && fits(command);
+  });
 }
 
 bool Intake::HasCommandFor(const Node& node) const {
@@ -74,9 +83,7 @@ bool Intake::HasCommandFor(const Node& node) const {
 }
 
 void Intake::UseLinkRoom(const ClientReceived& received) {
-  const uint64_t bytes =
-      std::get<CommandRequest>(received.request.body).command.size() +
-      raft::kEntryOverheadBytes;
+  const uint64_t bytes = SizeOf(received) + raft::kEntryOverheadBytes;
   link_room_.any -= std::min(link_room_.any, bytes);
   if (bytes > kLargeCommandBytes + raft::kEntryOverheadBytes) {
     link_room_.large -= std::min(link_room_.large, bytes);

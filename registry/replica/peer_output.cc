@@ -71,8 +71,9 @@ uint64_t PeerOutput::RoomForEntries(raft::Time now) const {
 
 // Without room, IsBusy is true, so the queue is polled.
 uint64_t PeerOutput::RoomForLargeEntries(raft::Time now) const {
-  const uint64_t most =
-      IsNarrow(now) ? (window() + 1) / 2 : std::max(window(), recent() / 2);
+  const uint64_t twice =
+      IsNarrow(now) ? window() : std::max(window(), window_min_ + recent());
+  const uint64_t most = (twice + 1) / 2;
   return most - std::min(most, queued_ + held_bytes());
 }
 

@@ -181,9 +181,13 @@ uint64_t ReplicaConnections::RoomForLargeCommands() {
     // A first burst of this size starts the measurement.
     Link& link = links.at(count++) = {options_->limits.frame_progress_bytes};
     if (const PeerOutput* output = OutputOf(peer->dialled)) {
+      // A frozen follower's kernel takes all that Raft still sends to it.
+      const raft::Duration silence_max(3 * raft.config().election.value());
+      const bool responds = now < voter.follower.heard_at + silence_max;
       link = {.room = output->RoomForLargeEntries(now),
               .narrow = output->IsNarrow(now),
-              .keeps_up = output->KeepsUp() && !voter.follower.stalled &&
+              .keeps_up = responds && output->KeepsUp() &&
+                          !voter.follower.stalled &&
                           !voter.follower.needs_snapshot()};
     }
     link.room -= std::min(link.room, UnsentBytes(raft, voter.follower));

@@ -233,6 +233,18 @@ void CatchUpFromLog(World* world, int size) {
   FollowerCatchesUp(world, size, 8);
 }
 
+// The backup's snapshot evicts the entries, and the disk still has them.
+void CatchUpFromDisk(World* world, int size) {
+  Client* const client = world->NewSession();
+  world->StopFollower();
+  AddNames(world, client, "name/", size, 1'000);
+  world->LetPass(raft::Millis(1'000));
+  world->Wait();
+  world->Read(client, registry::Backup{});
+  world->Measure();
+  world->StartFollower();
+}
+
 void CatchUpFromSnapshot(World* world, int size) {
   Client* const client = world->NewSession();
   world->StopFollower();
@@ -411,6 +423,7 @@ std::vector<Row> OtherRows() {
       {"peer/killed", EmbeddedPeerIsKilled, {5'000, 50'000}, "PeerLife", 3},
       {"snapshot/patches", PatchesDuringBackup, {1'250, 1'250}},
       {"follower/log", CatchUpFromLog, {10'000, 60'000}, "", 3},
+      {"follower/disk", CatchUpFromDisk, {5'000, 5'000}, "", 3},
       {"follower/snapshot", CatchUpFromSnapshot, {5'000, 60'000}, "", 3},
       {"flood/lookups", LookupFlood, {30'000, 300'000}},
       {"flood/registrations", RegistrationFlood, {16'000, 300'000}},

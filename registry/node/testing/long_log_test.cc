@@ -109,12 +109,18 @@ class PausedFollowerTest : public LongLogTest {
       Write(Register{"r", std::to_string(i), std::string(1'000, 'v')});
     }
     hung = {first};
-    for (int i = 0; i < 2 * kKeys; ++i) {
+    // It abandons its first snapshots soon, and waits longer for each next one.
+    const Node& node = world.node(first);
+    for (int i = 0; i < 2'000; ++i) {
+      if (node.snapshots_abandoned() >= 3 && node.WaitsForMemory() &&
+          node.raft().evicted() > node.state().applied() + 10) {
+        break;
+      }
       Write(UpdateValue{.registry = "r",
                         .key = std::to_string(i % kKeys),
                         .change = SetValue{std::string(1'000, 'w')}});
     }
-    Run(200);
+    EXPECT_TRUE(node.WaitsForMemory());
   }
   static constexpr int kKeys = 40;
 };

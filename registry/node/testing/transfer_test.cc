@@ -76,6 +76,7 @@ TEST_F(SnapshotNeededTest, MakesAVoterUnavailable) {
   const size_t leader = cluster.Leader();
   const size_t away = (leader + 1) % 3;
   cluster.CutOff(away);
+  cluster.Run(Millis(1'000));  // The leader keeps its log for a recent follower.
   const raft::Index last = cluster.node(away).raft().last_index();
   size_t written = 0;
   while (cluster.node(leader).raft().base().index <= last) {
