@@ -362,7 +362,7 @@ void AnnounceServer(const net::Server& server,
 void TrimIfIdle(const registry::Node& node, TrimPolicy* policy) {
   const TrimPolicy::Action action = policy->OnSample(
       {.requests = node.state().applied().value() + node.reads_received(),
-       .log_base = node.raft().base().index.value(),
+       .log_base = node.raft().evicted().value(),
        .freeing = node.raft().compacted_in_memory() > 0});
   if (action == TrimPolicy::Action::kTrim) TrimIdleHeap();
   if (action == TrimPolicy::Action::kResume) ResumeHugePages();
