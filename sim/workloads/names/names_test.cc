@@ -328,7 +328,10 @@ TEST(NameWorldTest, AGreedyProgramHurtsOnlyItself) {
 TEST(NameWorldTest, TopWarnsOfEachIncidentAndOfNothingElse) {
   Sums sums;
   for (const uint64_t seed : {1, 2, 7, 9, 10, 13, 16, 19, 26}) {
-    RunWell(DrawWorld("incidents", {.seed = seed}), &sums);
+    Scenario scenario = DrawWorld("incidents", {.seed = seed});
+    // Frequent snapshots would keep freeing a full disk, and end that incident.
+    scenario.config.bounds.node = {};
+    RunWell(scenario, &sums);
   }
   EXPECT_EQ(sums["failures_judged"], 8U);
   EXPECT_GE(sums["failures_shown_only_by_symptoms"], 4U);
