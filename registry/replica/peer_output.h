@@ -55,9 +55,9 @@ class PeerOutput {
   // The bytes of new entries that would not have to wait. It is UINT64_MAX
   // unless the network has recently been the bottleneck.
   uint64_t RoomForEntries(raft::Time now) const;
-  // Likewise for large commands. This room never exceeds what the network has
-  // taken in the last half second, because a link may be slow without having
-  // been the bottleneck yet.
+  // Likewise for large commands. This room always follows what the network has
+  // recently taken, because a link may be slow without having been the
+  // bottleneck yet.
   uint64_t RoomForLargeEntries(raft::Time now) const;
   // Whether bytes have recently had to wait, although few were taken.
   bool IsNarrow(raft::Time now) const { return now < narrow_until_; }
