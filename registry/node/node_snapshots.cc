@@ -42,16 +42,21 @@ void Node::GoOnWithSnapshot(Effects* effects) {
                          /*needed=*/HasUnapplied() || state_.freeing(),
                          is_leader());
   }
+  const auto abandon = [&] {
+    // The snapshot may have kept dropped registries in memory.
+    if (behavior().reads_log_back()) state_.FreeEnded(0);
+    effects->emplace_back(AbandonSnapshot{});
+  };
   if (snapshots_.IsStuck(now_) || SnapshotDelaysNewLeader()) {
     ++counters_.snapshots_abandoned;
     if (snapshots_.IsLastAttempt(is_leader())) {
       backups_.OnDiskTooSlow(effects);
     }
     snapshots_.OnAbandoned(config_.limits, &state_);
-    effects->emplace_back(AbandonSnapshot{});
+    abandon();
   } else if (snapshots_.NextDeadline() <= now_ && SnapshotIsSuperseded()) {
     snapshots_.OnSuperseded(&state_);
-    effects->emplace_back(AbandonSnapshot{});
+    abandon();
   } else if (snapshots_.NextDeadline() <= now_) {
     WriteSnapshot write = snapshots_.TakeSlice(config_.limits, now_, &state_);
     budget_.Spend(Job::kSnapshot, WorkOf(0, 8 * write.slice.size()));
