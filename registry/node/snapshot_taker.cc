@@ -138,8 +138,13 @@ void SnapshotTaker::OnBacklog(const NodeConfig& config, raft::Time now,
   const bool writing = slice_at_ == raft::Time::Never();
   hurries_ = bytes > most / 8;
   if (hurries_ && !writing) slice_at_ = now;
-  if (bytes <= most || !needed || !writing) {
+  // Slices that free too little do not excuse a leader's pause.
+  const bool keeps_deadline = leads && behavior_.reads_log_back();
+  if (bytes <= most || !needed || (!writing && !keeps_deadline)) {
     abandon_at_ = raft::Time::Never();
+  } else if (!writing) {
+    // A snapshot is abandoned only during a slice, which begins in this turn.
+    abandon_at_ = std::max(abandon_at_, now + raft::Duration(1));
   } else if (abandon_at_ == raft::Time::Never()) {
     // A leader answers no keep-alive meanwhile.
     abandon_at_ = now + raft::Duration(config.raft.election.value() << std::min(

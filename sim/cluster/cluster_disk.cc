@@ -345,7 +345,9 @@ void Cluster::OnHalt(uint32_t node) {
     const bool lost = budget_.OnHalted(copy(node), CopiesNow());
     effects_.copies_found_lost += lost;
     if (!lost) violations_->Add(Violation::Kind::kSafety, "lost_copy", reason);
-  } else if (halted.disk.effects().failures() == halted.failures_at_boot) {
+  } else if (halted.disk.effects().failures() == halted.failures_at_boot &&
+             !(budget_.damaged(copy(node)) &&
+               reason.contains("the Raft log could not be read"))) {
     violations_->Add(Violation::Kind::kCrash, "halt",
                      reason + "; but its disk is well");
   }
