@@ -17,6 +17,7 @@ from raregistry._core import SubscriptionCore
 from raregistry._identity import own_identity
 from raregistry._machine import CLOSED
 from raregistry._runner import Runner
+from raregistry._threads import Latch
 
 T = TypeVar("T")
 
@@ -27,12 +28,11 @@ def _run(runner: Runner, operation: Operation[T]) -> T:
             "cannot make a blocking call on the client's background thread, as from a"
             " finalizer: make the call on another thread"
         )
-    finished = threading.Lock()
-    finished.acquire()
-    pending = Pending(runner, operation, finished.release)
+    finished = Latch()
+    pending = Pending(runner, operation, finished.open)
     try:
         pending.start(may_block=not operation.needs_thread)
-        finished.acquire()
+        finished.wait()
     except BaseException:
         pending.cancel()
         raise
@@ -86,11 +86,10 @@ class Client:
     def close(self) -> None:
         """Releases all names, and interrupts all calls and watches."""
         runner = self._core.runner
-        closed = threading.Lock()
-        closed.acquire()
-        runner.close(closed.release)
+        closed = Latch()
+        runner.close(closed.open)
         if not runner.on_own_thread:
-            closed.acquire(timeout=min(runner.timeout + 1, threading.TIMEOUT_MAX))
+            closed.wait(runner.timeout + 1)
             runner.join()
 
     def unique(self, name: str) -> Registry:
@@ -126,6 +125,10 @@ class Held:
     The object is true only while the program certainly holds the name. A lock that has
     become false stays false. If an operator removes the name, the client notices only
     after a delay, so pass `token` along with any action that must not happen twice.
+
+    A `with` block releases the name at its end. For a lock, entering the block raises
+    LockTimeout or Lost unless the lock is held. Leaving the block raises Lost if the
+    lock was lost and the program has not seen that, unless the block itself raised.
     """
 
     def __init__(self, core: HeldCore) -> None:
@@ -135,14 +138,12 @@ class Held:
         return self._core.valid()
 
     def __enter__(self) -> Held:
-        self._core.enter_block()
+        self._core.enter_block(threading.current_thread())
         return self
 
-    def __exit__(self, *_: object) -> None:
-        try:
-            self.release()
-        finally:
-            self._core.leave_block()
+    def __exit__(self, error: object = None, *_: object) -> None:
+        self.release()
+        self._core.leave_block(error)
 
     @property
     def token(self) -> int:
@@ -153,16 +154,42 @@ class Held:
     def key(self) -> str:
         return self._core.key
 
+    def wait_held(self, timeout: Optional[float] = None) -> bool:
+        """Waits until this object is true. Returns False after `timeout` seconds.
+
+        If the object can never become true, raises the reason, such as
+        AlreadyRegistered or Lost.
+        """
+        with self._core.noticing_loss():
+            return _run(self._core.runner, self._core.wait_held(timeout))
+
+    def wait_lost(self, timeout: Optional[float] = None) -> bool:
+        """Waits until the name is lost or released, and then returns True.
+
+        Returns False after `timeout` seconds. A lock that was reported as lost stays
+        false, and is released. A name from `hold` can become true again.
+        """
+        core = self._core
+        operation = core.wait_lost(timeout)
+        try:
+            return core.is_lost(operation is not None and _run(core.runner, operation))
+        except Unavailable:
+            if core.is_lost(False):  # the client was closed
+                return True
+            raise
+
     def update(self, value: Value) -> None:
         """Changes the value of the name."""
-        _run(self._core.runner, self._core.update(value))
+        with self._core.noticing_loss():
+            _run(self._core.runner, self._core.update(value))
 
     def save(self, value: Union[str, bytes]) -> None:
         """Writes the name's record under the fencing token, or raises Lost.
 
         An empty value deletes the record.
         """
-        _run(self._core.runner, self._core.save(value))
+        with self._core.noticing_loss():
+            _run(self._core.runner, self._core.save(value))
 
     def release(self) -> None:
         """Releases the name. During an outage, the release continues in the background.
@@ -180,6 +207,7 @@ class Held:
 
 def _acquire(core: HeldCore, or_false: bool = False) -> Held:
     try:
+        core.own(threading.current_thread())
         _run(core.runner, core.acquire())
         return Held(core)
     except BaseException as error:
@@ -211,11 +239,11 @@ class Locked:
         # the first statement of __exit__. The lock is then freed with this object.
         weakref.finalize(self, core.abandon).atexit = False
         self._held = _acquire(core)
-        return self._held
+        return self._held.__enter__()
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, error: object = None, *_: object) -> None:
         if self._held is not None:
-            self._held.release()
+            self._held.__exit__(error)
 
 
 class Subscription(Iterator[AnyStr]):
@@ -266,16 +294,24 @@ class Registry:
         self._core = RegistryCore(client._core, name, kind)
         self._runner = self._core.runner
 
-    def hold(
-        self, key: Key, value: Value = "", *, register_again: bool = False
-    ) -> Held:
+    def hold(self, key: Key, value: Value = "", *, register_again: bool = True) -> Held:
         """Registers the name and holds it until it is released or the program exits.
 
-        Raises AlreadyRegistered if a unique name already has a holder. With
-        `register_again`, a name that expired in an outage is registered again with a
-        new fencing token, unless another program holds it by then.
+        Raises AlreadyRegistered if a unique name already has a holder. A name that
+        expired in an outage is registered again with a new fencing token, unless
+        another program holds it by then, or `register_again` is false.
         """
         return _acquire(self._core.hold(key, value, register_again))
+
+    def begin_hold(self, key: Key, value: Value = "") -> Held:
+        """Like `hold`, but returns at once, and keeps trying through outages.
+
+        The `Held` is false until the name is registered. If the cluster refuses the
+        name, the client logs a warning, and `Held.wait_held` raises the reason.
+        """
+        core = self._core.hold(key, value, register_again=True, patient=True)
+        core.begin()
+        return Held(core)
 
     def locked(
         self, key: Key, value: Value = "", timeout: Optional[float] = None
@@ -283,7 +319,10 @@ class Registry:
         """Returns a context manager that holds the lock during a `with` block.
 
         Entering the block waits for the lock, and raises LockTimeout after `timeout`
-        seconds.
+        seconds. Leaving the block raises Lost if the lock was lost unnoticed.
+
+        Locks are not reentrant: a thread that would wait for its own lock gets
+        AlreadyRegistered.
         """
         return Locked(self._core, key, value, timeout)
 
@@ -292,8 +331,8 @@ class Registry:
     ) -> Held:
         """Waits for the lock and returns a `Held`.
 
-        If the lock is not acquired within `timeout` seconds, the `Held` is false. A
-        `with` block then runs all the same, and logs a warning unless it checks.
+        If the lock is not acquired within `timeout` seconds, the `Held` is false, and
+        entering it in a `with` statement raises LockTimeout. See also `locked`.
         """
         return _acquire(self._core.lock(key, value, timeout), or_false=True)
 

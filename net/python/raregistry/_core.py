@@ -8,19 +8,18 @@ import copy
 import dataclasses
 import math
 import os
-import threading
 import weakref
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
 from raregistry import _arguments, _log, _operations, _records, _subscriptions
-from raregistry import _exit, _variables
+from raregistry import _variables
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import Error, Record, decode
 from raregistry._answers import to_member, to_registration
 from raregistry._arguments import Delay, Directory, Endpoints, Key
 from raregistry._endpoints import Credentials, cluster_id, environment, parse_endpoints
-from raregistry._holds import Hold
+from raregistry._holds import Hold, why_ended
 from raregistry._machine import CLOSED, Call, Machine
 from raregistry._requests import Parameters, Reply, Request
 from raregistry._requests import lookup_request, value_request
@@ -30,7 +29,6 @@ from raregistry._watch_reader import WatchReader
 
 T = TypeVar("T")
 _SWITCHED_OFF = ("", "0", "false", "no", "off")
-_UNCHECKED_BLOCK_MAX = 5.0  # seconds
 _LEASE_MAX = 1e9  # the nodes have a much lower limit
 
 
@@ -93,7 +91,6 @@ class ClientCore:
     ) -> None:
         for warning in _variables.new_warnings(os.environ):
             _log.warn(warning)
-        _log.warn_once_of_gevent()
         self.actor_options: Parameters = {}
         if max_host_crashes is not None:
             if type(max_host_crashes) is not int:
@@ -155,6 +152,10 @@ def _perform(request: Request, convert: Callable[[Reply], T]) -> Operation[T]:
     return Operation(steps, request.writes)
 
 
+def _limit(timeout: Optional[float]) -> float:
+    return NEVER if timeout is None else _arguments.seconds(timeout, "timeout")
+
+
 def _check_relaying() -> None:
     if environment("RAREGISTRY_MUTUAL_TLS").lower() not in _SWITCHED_OFF:
         raise Invalid(
@@ -172,12 +173,13 @@ class RegistryCore:
         self._name = _arguments.text(name)
         self._kind = kind
 
-    def hold(self, key: Key, value: Value, register_again: bool) -> HeldCore:
-        return self._held(key, value, None, bool(register_again))
+    def hold(
+        self, key: Key, value: Value, register_again: bool, patient: bool = False
+    ) -> HeldCore:
+        return self._held(key, value, None, bool(register_again), patient)
 
     def lock(self, key: Key, value: Value, timeout: Optional[float]) -> HeldCore:
-        wait = NEVER if timeout is None else _arguments.seconds(timeout, "timeout")
-        return self._held(key, value, wait, False)
+        return self._held(key, value, _limit(timeout), False, False)
 
     def lookup_all(self, key: Key) -> Operation[Sequence[Registration]]:
         name = self._where(key=key)
@@ -315,10 +317,10 @@ class RegistryCore:
         return where
 
     def _held(
-        self, key: Key, value: Value, wait: Optional[float], register_again: bool
+        self, key: Key, value: Value, wait: Optional[float], again: bool, patient: bool
     ) -> HeldCore:
         key, value = _arguments.key(key), _arguments.value(value)
-        hold = Hold(self._name, self._kind, key, value, wait, register_again)
+        hold = Hold(self._name, self._kind, key, value, wait, again, patient)
         return HeldCore(self.runner, hold)
 
 
@@ -385,78 +387,105 @@ class HeldCore:
         self.runner = runner
         self._hold = hold
         self._released = False
-        self._lost = False
-        self._noticed = False  # The program has seen that the name is released.
-        self._unchecked: list[threading.Event] = []  # a block that lacks the name
+        self._lost = False  # of a lock, which the machine may not know yet
+        self._noticed = False  # The program has seen that it does not hold the name.
 
-    def _is_released(self) -> bool:
-        """For the calls that tell the program whether it holds the name."""
-        if self._released:
+    def own(self, *owners: object) -> None:
+        """Notes the thread, and then the task, that is expected to release the name."""
+        self._hold.owners = owners
+
+    def enter_block(self, *owners: object) -> None:
+        hold = self._hold
+        if self._released or (hold.is_lock and not self.valid()):
+            raise copy.copy(why_ended(hold))
+        self.own(*owners)
+
+    def leave_block(self, error: object) -> None:
+        """Follows the release. `error` is the exception that is under way, or None."""
+        hold = self._hold
+        lost = self._lost or (hold.is_lock and hold.lost)
+        if lost and error is None and not self._noticed and not self.runner.forked:
             self._noticed = True
-        return self._released
-
-    def enter_block(self) -> None:
-        if not self._released or self._noticed or self._unchecked:
-            return
-        left = threading.Event()
-        self._unchecked.append(left)
-
-        # A block such as `serve_forever()` may never end.
-        def check_later() -> None:
-            if not left.wait(_UNCHECKED_BLOCK_MAX):
-                self.leave_block()
-
-        with contextlib.suppress(RuntimeError):  # no thread can start
-            _exit.start_thread(check_later, "raregistry-check")
-
-    def leave_block(self) -> None:
-        try:
-            self._unchecked.pop().set()  # Only one of two threads gets the event.
-        except IndexError:
-            return
-        if not self._noticed:
-            name = "/".join(self._hold.place)
-            _log.warn(
-                f"a `with` block was entered without holding {name!r}, and has not"
-                " checked; use locked(), which raises LockTimeout, or test the Held"
+            raise Lost(
+                f"{hold.key}: the lock was lost during the `with` block, so another"
+                " program may have held it meanwhile: check the lock between steps"
             )
 
     def valid(self) -> bool:
-        hold = self._hold
-        if self._is_released() or self._lost or self.runner.forked:
-            return False
-        if hold.valid(now()):
+        if not self._gone and self._hold.valid(now()):
             return True
-        if hold.is_lock:
-            # A renewal that the machine is processing right now must not revive it.
-            self._lost = True
-            self._end()
+        self._notice_loss()
         return False
 
     @property
     def token(self) -> int:
         token = self._hold.token
-        if self._is_released() or not token:
+        if self._released or not token:
+            self._notice_loss()
             raise Lost("this object does not hold the name")
         return token
 
     @property
     def key(self) -> str:
-        return "" if self._is_released() or not self._hold.token else self._hold.key
+        hold = self._hold
+        return "" if self._released or (hold.ended and not hold.token) else hold.key
 
     def acquire(self) -> Operation[None]:
         hold = self._hold
         return Operation(lambda machine: machine.holds.acquire(hold), needs_thread=True)
 
+    def begin(self) -> None:
+        """Starts `acquire` without a caller that waits for the result."""
+        hold = self._hold
+
+        def done(_: object, error: Optional[Exception]) -> None:
+            if not isinstance(error, Error):
+                return
+            if error.name != CLOSED and not self._released:
+                hold.error = error
+                place = "/".join(hold.place)
+                _log.warn(f"the name {place!r} could not be registered: {error}")
+            hold.ended = True  # The machine may never have started the call.
+
+        self.runner.start(Call(self.acquire().begin, done))
+
+    def wait_held(self, timeout: Optional[float]) -> Operation[bool]:
+        hold, seconds = self._hold, _limit(timeout)
+        if self._gone or hold.ended:
+            raise copy.copy(why_ended(hold))
+        return Operation(lambda machine: machine.holds.await_held(hold, seconds))
+
+    def wait_lost(self, timeout: Optional[float]) -> Optional[Operation[bool]]:
+        """Returns None if there is nothing to wait for. `is_lost` has the result."""
+        hold, seconds = self._hold, _limit(timeout)
+        if self._gone or hold.ended:
+            return None
+        return Operation(lambda machine: machine.holds.await_loss(hold, seconds))
+
+    def is_lost(self, reported: bool) -> bool:
+        lost = reported or self._gone or self._hold.ended
+        if lost:
+            self._notice_loss()
+        return lost
+
+    @contextlib.contextmanager
+    def noticing_loss(self) -> Iterator[None]:
+        """Surrounds the calls that can tell the program of the loss by raising Lost."""
+        try:
+            yield
+        except Lost:
+            self._notice_loss()
+            raise
+
     def update(self, value: Value) -> Operation[None]:
         hold, value = self._hold, _arguments.value(value)
-        if self._is_released() or self._lost or self.runner.forked:
+        if self._gone:
             raise Lost("this program no longer holds the name")
         return Operation(lambda machine: machine.holds.update(hold, value), writes=True)
 
     def save(self, value: Union[str, bytes]) -> Operation[None]:
         hold, data = self._hold, _arguments.body(value)
-        if self._is_released() or self._lost or self.runner.forked:
+        if self._gone:
             raise Lost("this program no longer holds the name")
         return Operation(
             lambda machine: _records.save_as_holder(machine.nodes, hold, data),
@@ -465,6 +494,8 @@ class HeldCore:
 
     def abandon(self) -> None:
         """Starts the release, which then finishes whatever happens to the caller."""
+        # After a pause, this thread can get here before the machine sees the loss.
+        self._lost |= not self._released and self._hold.lapsed(now())
         self._released = True
         self._end()
 
@@ -475,10 +506,20 @@ class HeldCore:
             return None
         return Operation(lambda machine: machine.holds.release(hold))
 
+    @property
+    def _gone(self) -> bool:
+        return self._released or self._lost or self.runner.forked
+
+    def _notice_loss(self) -> None:
+        # A thread that merely sees the release has learned nothing about a loss.
+        self._noticed |= not self._released
+        if self._hold.is_lock and not self._gone:
+            # A renewal that the machine is processing right now must not revive it.
+            self._lost = True
+            self._end()
+
     def _end(self) -> None:
-        hold = self._hold
+        hold, lost = self._hold, self._lost
+        hold.owners = ()
         if not hold.ended:
-            # After a pause, this thread can get here before the machine sees the loss.
-            lost = self._lost or (hold.granted is not None and not hold.valid(now()))
-            lost &= hold.is_lock  # Another name can become valid again.
             self.runner.post(lambda machine: machine.holds.end(hold, lost))

@@ -39,13 +39,6 @@ def is_crashing() -> bool:
     return isinstance(error, Exception) and not hasattr(sys, "ps1")
 
 
-def start_thread(target: Callable[[], None], name: str, daemon: bool = True) -> None:
-    """Raises RuntimeError during finalization, where Python 3.11 would wait forever."""
-    if sys.is_finalizing():
-        raise RuntimeError("the interpreter is shutting down")
-    threading.Thread(target=target, name=name, daemon=daemon).start()
-
-
 def register(callback: Callable[[], None]) -> None:
     """Takes effect once in each process."""
     global _handler_in

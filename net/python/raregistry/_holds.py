@@ -9,14 +9,17 @@ refused or never answered.
 from __future__ import annotations
 
 import contextlib
+import weakref
+from collections.abc import MutableMapping
 from typing import Callable, Optional
 
 from raregistry._answers import AlreadyRegistered, Error, LockTimeout, Lost, NoSpace
 from raregistry._answers import OutcomeUnknown, Registration, Unavailable, Value
 from raregistry._answers import to_bytes, to_registration, unknown_outcome
 from raregistry._nodes import LONG_POLL, Nodes
+from raregistry._outages import Warn
 from raregistry._requests import Parameters, Reply, Request, duration
-from raregistry._requests import lookup_request, value_request
+from raregistry._requests import Response, lookup_request, value_request
 from raregistry._sessions import RETRY_PAUSE, Purpose, Session, Sessions
 from raregistry._tasks import NEVER, Gate, Signal, Steps, Task, Ticket, Wait
 
@@ -46,7 +49,11 @@ class Claim:
 
 
 class Hold:
-    """One call of `hold`, or of `lock` if `wait` is the longest time to wait."""
+    """One call of `hold`, or of `lock` if `wait` is the longest time to wait.
+
+    A `patient` hold, from `begin_hold`, waits for its first registration through any
+    outage.
+    """
 
     def __init__(
         self,
@@ -56,6 +63,7 @@ class Hold:
         value: Value,
         wait: Optional[float] = None,
         register_again: bool = False,
+        patient: bool = False,
     ) -> None:
         self.place = (registry, key)
         self.name: Parameters = {"registry": registry, "key": key}
@@ -65,11 +73,15 @@ class Hold:
         self.wait = wait
         self.is_lock = wait is not None
         self.register_again = register_again
+        self.patient = patient
+        # The thread that is expected to release it, followed by the task, if any.
+        self.owners: tuple[object, ...] = ()
         self.token = 0  # 0: not granted yet, or taken away
         self.granted: Optional[Claim] = None
         self.claim: Optional[Claim] = None  # the latest one
         self.error: Optional[Error] = None  # why it could not be registered
         self.ended = False
+        self.lost = False  # it ended before the program released it
         self.settled = False  # it has ended, and its claims are withdrawn
         self.task: Optional[Task] = None
         self.changed = Signal()
@@ -81,6 +93,14 @@ class Hold:
         if claim is None or not claim.session.valid(now):
             return False
         return not self.is_lock or claim.lapses == claim.session.lapses
+
+    def lapsed(self, now: float) -> bool:
+        """Whether this is a lock that is lost, but has not been ended yet."""
+        return self.is_lock and self.granted is not None and not self.valid(now)
+
+
+# The latest holder of each unique name, by the client's addresses, registry and key.
+Holders = MutableMapping[tuple[str, ...], Hold]
 
 
 class _Name:
@@ -104,6 +124,8 @@ class Holds:
         self._granted = 0
         self.live: dict[Hold, None] = {}
         self.on_lost: Callable[[Hold], None] = lambda hold: None
+        self.warn: Warn = lambda text: None
+        self.holders: Holders = weakref.WeakValueDictionary()  # clients may share it
 
     def acquire(self, hold: Hold) -> Steps[None]:
         """Returns when the name is granted. Every other exit gives it up."""
@@ -132,9 +154,41 @@ class Holds:
         while hold.task is not None and not hold.settled and self._clock.now < deadline:
             yield Wait(deadline, hold.changed)
 
+    def await_held(self, hold: Hold, timeout: float) -> Steps[bool]:
+        """Returns false after the timeout, and raises if the name is gone for good."""
+        clock = self._clock
+        deadline = clock.now + timeout
+        while not hold.valid(clock.now):
+            if hold.lapsed(clock.now):
+                self.end(hold, lost=True)
+            if hold.ended:
+                raise why_ended(hold)
+            if clock.now >= deadline:
+                return False
+            yield self._next_change(hold, deadline)
+        return True
+
+    def await_loss(self, hold: Hold, timeout: float) -> Steps[bool]:
+        """Returns false after the timeout. It needs no response from the cluster."""
+        clock = self._clock
+        deadline = clock.now + timeout
+        while not hold.ended and (hold.valid(clock.now) or not hold.token):
+            if clock.now >= deadline:
+                return False
+            yield self._next_change(hold, deadline)
+        if hold.is_lock:  # its own task may still be waiting for a response
+            self.end(hold, lost=True)
+        return True
+
+    def _next_change(self, hold: Hold, until: float) -> Wait:
+        if hold.granted is None:
+            return Wait(until, hold.changed)
+        return hold.granted.session.next_change(self._clock.now, until, hold.changed)
+
     def end(self, hold: Hold, lost: bool = False) -> None:
         """Gives up the name or the queue position, in the background."""
         if lost and not hold.ended:
+            hold.lost = True
             self.on_lost(hold)
         hold.granted = None
         hold.ended = True
@@ -171,11 +225,13 @@ class Holds:
         try:
             if turn is not None:
                 yield from self._lock(hold, name, turn)
+            elif hold.patient:
+                yield from self._register_patiently(hold, name)
             else:
                 yield from self._register(hold, name)
             yield from self._keep(hold, name)
             while hold.register_again and hold.token:
-                yield from self._register_again(hold, name)
+                yield from self._register_patiently(hold, name)
                 yield from self._keep(hold, name)
             self.end(hold, lost=True)
         except Error as error:
@@ -243,12 +299,17 @@ class Holds:
             yield from self._await_withdrawal(hold)
         raise error
 
-    def _register_again(self, hold: Hold, name: _Name) -> Steps[None]:
+    def _register_patiently(self, hold: Hold, name: _Name) -> Steps[None]:
+        # Without the warning, a wrong address would keep a new service silently absent.
+        warns = not hold.token
         while True:
             yield from self._withdrawal(hold)
             try:
                 return (yield from self._register(hold, name))
-            except (Unavailable, OutcomeUnknown):
+            except (Unavailable, OutcomeUnknown) as error:
+                if warns:
+                    place, warns = "/".join(hold.place), False
+                    self.warn(f"still trying to register the name {place!r}: {error}")
                 yield from self._clock.sleep(RETRY_PAUSE)
             except AlreadyRegistered as taken:
                 # A session that this client abandoned in the outage soon expires.
@@ -261,6 +322,7 @@ class Holds:
         assert hold.wait is not None
         clock = self._clock
         end = clock.now + hold.wait
+        self._refuse_deadlock(hold, name)
         while not turn.admitted and clock.now < end:
             yield Wait(end, turn)
         if not turn.admitted:
@@ -303,6 +365,25 @@ class Holds:
                     failure.short_of = error.short_of
                     raise failure from None
 
+    def _refuse_deadlock(self, hold: Hold, name: _Name) -> None:
+        """Raises if the lock would wait for the thread or task that requests it."""
+        own, unique = name.granted, hold.kind == "unique"
+        # With a timeout, a second client may stand for a second program, as in a test.
+        if unique and hold.wait == NEVER:
+            own = self.holders.get((*self._nodes.addresses, *hold.place))
+        if own is None or not hold.wait or not (unique or own.is_lock):
+            return
+        if own.ended or own.lapsed(self._clock.now):
+            return
+        if any(caller in own.owners for caller in hold.owners[-1:]):
+            claim = own.granted
+            raise AlreadyRegistered(
+                f"{hold.key}: this thread or task already holds the name, and would"
+                " wait for itself: locks are not reentrant, so release the name first",
+                "already_registered",
+                claim.registration if claim else name.holder,
+            )
+
     def _request_lock(
         self, hold: Hold, claim: Claim, end: float, queued: bool
     ) -> Steps[Reply]:
@@ -337,6 +418,8 @@ class Holds:
             yield Wait(deadline, session.changed)
         claim.lapses = session.lapses
         name.granted, name.holder = hold, claim.registration
+        if hold.kind == "unique":
+            self.holders[(*self._nodes.addresses, *hold.place)] = hold
         hold.token = claim.registration.revision
         hold.granted = claim
         hold.changed.notify()
@@ -398,6 +481,7 @@ class Holds:
                     yield from self._repair(hold, claim, found)
                 return True
         hold.granted = None
+        hold.changed.notify()
         if hold.register_again:
             yield from self._sessions.verify(session)
         if not session.ended:  # so an operator removed the name, and did not expire
@@ -516,10 +600,18 @@ class Holds:
 
     def _withdraw(self, hold: Hold, claim: Claim) -> Steps[None]:
         session = claim.session
+
+        def inspect(reply: Reply) -> None:
+            # While the lease lasts, only an operator can have removed the name.
+            granted = hold.is_lock and hold.token and session.valid(self._clock.now)
+            if granted and not hold.lost and _found_nothing(reply):
+                hold.token, hold.lost = 0, True
+                self.on_lost(hold)
+
         # Even a refused claim is fenced: a proxy may have sent its PUT to two nodes.
         done = False
         if not session.ended:
-            done = yield from self._delete("/v1/names", claim.where)
+            done = yield from self._delete("/v1/names", claim.where, inspect)
         self._sessions.leave(session)
         while not session.gone and not done:
             if session.ended:
@@ -533,13 +625,31 @@ class Holds:
         claim.withdrawn = True
         hold.changed.notify()
 
-    def _delete(self, path: str, where: Parameters) -> Steps[bool]:
+    def _delete(
+        self,
+        path: str,
+        where: Parameters,
+        inspect: Callable[[Reply], None] = lambda reply: None,
+    ) -> Steps[bool]:
         request = Request("DELETE", path, where, expects="removed")
         try:
             reply = yield from self._nodes.send(request, self._nodes.releases)
         except Error:
             return False
+        inspect(reply)
         return reply.refusal is None
+
+
+def _found_nothing(reply: Reply) -> bool:
+    """Whether a release proves that the name was gone before the release began."""
+    response = reply.exchange.result
+    if reply.doubtful or (isinstance(response, Response) and response.proxied):
+        return False  # another copy of the request may have released the name
+    return reply.refused("session_expired") or reply.fields.get("removed") == 0
+
+
+def why_ended(hold: Hold) -> Error:
+    return hold.error or Lost(f"{hold.key}: this program no longer holds the name")
 
 
 def _timed_out(hold: Hold, name: _Name) -> LockTimeout:

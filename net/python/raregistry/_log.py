@@ -6,13 +6,10 @@ A log handler that blocks must not delay the renewal of leases.
 from __future__ import annotations
 
 import collections
-import functools
 import logging
 import os
-import sys
-import threading
 
-from raregistry import _exit
+from raregistry import _threads
 from raregistry._answers import hide_secrets
 
 
@@ -22,16 +19,21 @@ class _Warnings:
 
     def reset(self) -> None:
         self._queue: collections.deque[str] = collections.deque()
-        self._draining = threading.Lock()
+        self._draining = _threads.new_lock()
 
     def add(self, text: str) -> None:
         self._queue.append(hide_secrets(text))
         self._start()
 
+    def flush(self, timeout: float) -> None:
+        """Under gevent, the interpreter does not wait for the thread at exit."""
+        if self._draining.acquire(timeout=timeout):
+            self._drain()
+
     def _start(self) -> None:
         if self._queue and self._draining.acquire(blocking=False):
             try:
-                _exit.start_thread(self._drain, "raregistry-log", daemon=False)
+                _threads.start_thread(self._drain, "raregistry-log", daemon=False)
             except RuntimeError:
                 self._drain()
 
@@ -44,20 +46,7 @@ class _Warnings:
             self._start()  # A warning may have arrived just before the release.
 
 
-@functools.cache
-def _warn_of_gevent() -> None:
-    logging.getLogger("raregistry").warning(
-        "gevent has patched threading, so the keep-alives run in a greenlet: a call"
-        " that does not yield for a whole lease costs this program its names and locks"
-    )
-
-
-def warn_once_of_gevent() -> None:
-    monkey = sys.modules.get("gevent.monkey")
-    if monkey is not None and monkey.is_module_patched("threading"):
-        _warn_of_gevent()
-
-
 _WARNINGS = _Warnings()
 os.register_at_fork(after_in_child=_WARNINGS.reset)
 warn = _WARNINGS.add
+flush = _WARNINGS.flush

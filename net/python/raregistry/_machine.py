@@ -88,7 +88,7 @@ class Machine:
         for call in calls:
             self.cancel(call)
         for hold in tuple(self.holds.live):
-            self.holds.end(hold)
+            self.holds.end(hold, lost=hold.lapsed(self.scheduler.now))
         for session in tuple(self.sessions.live):
             if session.number:
                 self.sessions.end(session)

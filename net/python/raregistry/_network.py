@@ -5,16 +5,17 @@ This module makes no decisions: it has no timeouts and repeats no request.
 
 from __future__ import annotations
 
+import _thread
 import contextlib
 import errno
 import fcntl
+import math
 import os
-import selectors
+import select
 import socket
 import ssl
 import struct
 import termios
-import threading
 import weakref
 from collections.abc import Generator, Sequence
 from typing import Callable, Optional, TypeVar
@@ -25,10 +26,11 @@ from raregistry._endpoints import Credentials, Endpoint
 from raregistry._http import ProtocolError, ResponseReader, encode_request
 from raregistry._requests import PROBE, Abort, Effect, Exchange
 from raregistry._resolver import Address, Resolver
+from raregistry._threads import native
 
 T = TypeVar("T")
-_Io = Generator[int, None, T]  # yields the selector event that it waits for
-_READ, _WRITE, _RESOLVED = selectors.EVENT_READ, selectors.EVENT_WRITE, 0
+_Io = Generator[int, None, T]  # yields the poll event that it waits for
+_READ, _WRITE, _RESOLVED = select.POLLIN, select.POLLOUT, 0
 _IDLE_MAX = 64  # connections to one node, unless they are fresh
 _FRESH_SECONDS = 1.0  # no peer is expected to close an idle connection so soon
 _IDLE_SECONDS = 20.0  # less than the idle timeouts of nodes and common proxies
@@ -38,7 +40,7 @@ _RESET = struct.pack("ii", 1, 0)  # SO_LINGER with a time of zero
 
 # `fork` takes this lock, so a child can find every socket that it must close. Calls of
 # the API never take it, because an exception from a signal handler could leave it held.
-SOCKETS_LOCK = threading.RLock()
+SOCKETS_LOCK = native(_thread, "RLock")()
 
 
 class Waker:
@@ -50,7 +52,7 @@ class Waker:
     def __init__(self) -> None:
         self.reading, self._writing = os.pipe()
         for descriptor in (self.reading, self._writing):
-            weakref.finalize(self, os.close, descriptor).atexit = False
+            weakref.finalize(self, native(os, "close"), descriptor).atexit = False
             os.set_blocking(descriptor, False)
 
     def wake(self) -> None:
@@ -93,8 +95,9 @@ class Network:
         self._check_trust_at = 0.0
         self.on_idle_closed: Callable[[], None] = lambda: None
         # poll(2) has no limit on descriptor numbers, and no state to share in a fork.
-        self._selector = selectors.PollSelector()
-        self._selector.register(waker.reading, _READ)
+        self._poll = native(select, "poll")()
+        self._poll.register(waker.reading, _READ)
+        self._polled: dict[int, _Connection] = {}  # by descriptor
 
     def perform(self, effects: Sequence[Effect], now: float) -> bool:
         """Returns whether an exchange has already failed."""
@@ -121,11 +124,12 @@ class Network:
         """Waits for socket events or the waker, and reports to the exchanges."""
         if self._uploads:
             seconds = min(seconds, _UPLOAD_POLL)
-        for key, _ in self._selector.select(seconds):
-            if key.data is None:
-                os.read(key.fd, 65536)
+        ready = self._poll.poll(math.ceil(max(0.0, seconds) * 1000))
+        for descriptor, polled in [(one, self._polled.get(one)) for one, _ in ready]:
+            if polled is None:
+                os.read(descriptor, 65536)
             else:
-                self._advance(key.data)
+                self._advance(polled)
         for connection in tuple(self._resolving):
             self._advance(connection)
         for exchange, connection in tuple(self._uploads.items()):
@@ -222,10 +226,8 @@ class Network:
             self._resolving[connection] = None
         elif events != connection.events:
             assert connection.socket is not None
-            change = self._selector.modify
-            if not connection.events:
-                change = self._selector.register
-            change(connection.socket, events, connection)
+            self._poll.register(connection.socket, events)
+            self._polled[connection.socket.fileno()] = connection
             connection.events = events
 
     def _drop(self, connection: _Connection, reset: bool = False) -> None:
@@ -243,7 +245,8 @@ class Network:
 
     def _unregister(self, connection: _Connection) -> None:
         if connection.events and connection.socket is not None:
-            self._selector.unregister(connection.socket)
+            self._poll.unregister(connection.socket)
+            del self._polled[connection.socket.fileno()]
         connection.events = 0
 
     def _close_socket(self, connection: _Connection) -> None:
@@ -275,6 +278,8 @@ class Network:
                 sent = yield from _retry(lambda: link.send(data[:65536]), _WRITE)
             except (BrokenPipeError, ConnectionResetError):
                 break  # the node may have refused the request before reading all of it
+            if not sent:  # gevent's TLS socket returns 0 instead of raising
+                yield _WRITE
             data = data[sent:]
             connection.unwritten = len(data)
         reader = ResponseReader(request)
@@ -326,8 +331,9 @@ class Network:
         self, connection: _Connection, address: Address
     ) -> _Io[socket.socket]:
         connection.connecting = address
+        create: type[socket.socket] = native(socket, "socket")
         with SOCKETS_LOCK:
-            connection.socket = link = socket.socket(address[0], socket.SOCK_STREAM)
+            connection.socket = link = create(address[0], socket.SOCK_STREAM)
         link.setblocking(False)
         link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         code = link.connect_ex(address[1])

@@ -6,7 +6,7 @@ import socket
 from typing import Any, Callable, Optional
 
 from raregistry._endpoints import Endpoint
-from raregistry._exit import start_thread
+from raregistry._threads import native, start_thread
 
 Address = tuple[socket.AddressFamily, Any]
 _REFRESH = 5.0  # seconds after which a new connection also starts a new lookup
@@ -61,5 +61,6 @@ class Resolver:
 
     def _look_up(self, flags: int) -> list[Address]:
         host, port = self._endpoint.host, self._endpoint.port
-        found = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=flags)
+        look_up = native(socket, "getaddrinfo")
+        found = look_up(host, port, type=socket.SOCK_STREAM, flags=flags)
         return [(one[0], one[4]) for one in found]

@@ -17,10 +17,10 @@ import weakref
 from collections.abc import Sequence
 from typing import Callable, Optional
 
-from raregistry import _exit, _log
+from raregistry import _exit, _log, _threads
 from raregistry._answers import Unavailable
 from raregistry._endpoints import Credentials, Endpoint
-from raregistry._holds import Hold
+from raregistry._holds import Hold, Holders
 from raregistry._machine import Call, Machine
 from raregistry._network import SOCKETS_LOCK, Network
 from raregistry._requests import Parameters
@@ -29,6 +29,7 @@ from raregistry._tasks import Done
 Command = Callable[[Machine], None]
 _SLEEP_MAX = 1.0  # the timeout of poll(2) stands still while the machine is suspended
 _EXIT_WAIT = 2.0
+_JOIN_WAIT = 0.5
 _COMMANDS_PER_ITERATION = 256
 _CLOCK = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
 
@@ -68,7 +69,8 @@ class Runner:
         self._process = os.getpid()
         self._commands: collections.deque[Command | Call | _Close] = collections.deque()
         self._network: Optional[Network] = None  # set while a thread runs
-        self._thread: Optional[threading.Thread] = None
+        self._thread: Optional[threading.Thread] = None  # None under gevent
+        self._thread_ids: set[int] = set()  # also of threads that are exiting
         self._dropped = False
         self.closings = 0
         _RUNNERS[id(self)] = self
@@ -81,7 +83,7 @@ class Runner:
     @property
     def on_own_thread(self) -> bool:
         """The garbage collector can run an application's finalizer on any thread."""
-        return threading.current_thread() is self._thread
+        return _threads.thread_id() in self._thread_ids
 
     def start(self, call: Call | _Close, may_block: bool = False) -> None:
         """With `may_block`, the call runs here if no thread can start, which is the
@@ -96,7 +98,7 @@ class Runner:
         if not sys.is_finalizing() and self._wake():
             return
         try:
-            _exit.start_thread(self._main, "raregistry")
+            _threads.start_thread(self._main, "raregistry")
         except RuntimeError as error:
             try:
                 self._commands.remove(call)
@@ -133,9 +135,13 @@ class Runner:
 
     def join(self) -> None:
         """Gives an idle thread a moment to exit after `close`."""
-        thread = None if sys.is_finalizing() else self._thread
-        if thread is not None and not self.forked and not self.on_own_thread:
-            thread.join(0.5)
+        if sys.is_finalizing() or self.forked or self.on_own_thread:
+            return
+        if self._thread is not None:
+            return self._thread.join(_JOIN_WAIT)
+        deadline = now() + _JOIN_WAIT
+        while self._thread_ids and now() < deadline:  # gevent cannot join the thread
+            _threads.Latch().wait(0.001)
 
     def _run_here(self, call: Call | _Close) -> None:
         runner = Runner(
@@ -168,11 +174,19 @@ class Runner:
             self._identity,
             self._cluster_id,
         )
-        machine.nodes.survey.warn = _log.warn
+        machine.nodes.survey.warn = machine.holds.warn = _log.warn
+        machine.holds.holders = _HOLDERS
         machine.holds.on_lost = _log_loss
         return machine
 
     def _main(self) -> None:
+        self._thread_ids.add(_threads.thread_id())
+        try:
+            self._work()
+        finally:
+            self._thread_ids.remove(_threads.thread_id())
+
+    def _work(self) -> None:
         # Several threads may have been started; the first to get here does the work.
         with SOCKETS_LOCK:
             if self._network is not None:
@@ -182,9 +196,10 @@ class Runner:
                 network = self._network = Network(self._endpoints, self._credentials)
             except OSError as error:
                 return self._fail(f"the client cannot open a socket: {error}")
-            except Exception as error:  # for example, eventlet removes PollSelector
+            except Exception as error:  # for example, eventlet removes select.poll
                 return self._fail(f"the client's thread cannot start: {error!r}")
-            self._thread = threading.current_thread()
+            if not sys.is_finalizing() and _threads.patched_gevent() is None:
+                self._thread = threading.current_thread()
         try:
             self._loop(machine, network)
         except BaseException as error:
@@ -219,6 +234,7 @@ class Runner:
 
     def _execute(self, machine: Machine, command: Command | Call | _Close) -> None:
         if isinstance(command, _Close):
+            machine.scheduler.now = now()  # a lock may have been lost during a pause
             machine.sessions.crashed = command.crashed
             machine.close(command.timeout, command.done, command.notify)
         elif isinstance(command, Call):
@@ -261,6 +277,7 @@ def _log_loss(hold: Hold) -> None:
 
 
 _RUNNERS: weakref.WeakValueDictionary[int, Runner] = weakref.WeakValueDictionary()
+_HOLDERS: Holders = weakref.WeakValueDictionary()
 
 
 def _all_runners() -> list[Runner]:
@@ -271,6 +288,7 @@ def _all_runners() -> list[Runner]:
 def _after_fork_in_child() -> None:
     """A child that kept the streams open would keep the names of a killed parent."""
     try:
+        _HOLDERS.clear()
         for runner in _all_runners():
             if runner._network is not None:
                 runner._stop(runner._network)
@@ -280,17 +298,17 @@ def _after_fork_in_child() -> None:
 
 def _release_at_exit() -> None:
     """Releases locks at a normal exit, so that they do not wait for the lease."""
-    closed = threading.Semaphore(0)
-    runners = _all_runners()
-    for runner in runners:
-        runner.close(closed.release, at_exit=True)
+    runners = {runner: _threads.Latch() for runner in _all_runners()}
+    for runner, closed in runners.items():
+        runner.close(closed.open, at_exit=True)
     deadline = now() + _EXIT_WAIT
-    for _ in runners:
-        closed.acquire(timeout=max(0.0, deadline - now()))
+    for closed in runners.values():
+        closed.wait(deadline - now())
     # A finalizer can still make calls if no thread is stopped with SOCKETS_LOCK held.
     for runner in runners:
         if now() < deadline:
             runner.join()
+    _log.flush(max(0.0, deadline - now()))
 
 
 _exit.register(_release_at_exit)

@@ -56,6 +56,7 @@ class Session:
         # The cluster ties the session to the stream request that it applied last, which
         # can be any of these. A proxy passes on even a reset as an orderly close.
         self.streams: tuple[Exchange, ...] = ()
+        self.streams_changed = Signal()
         self.ended = False  # the client no longer uses or renews it
         self.gone = False  # the client has also finished deleting it
         self.error: Optional[Error] = None  # why it could not be opened
@@ -71,6 +72,13 @@ class Session:
     @property
     def connected(self) -> bool:
         return all(stream.open or not stream.sent for stream in self.streams)
+
+    def next_change(self, now: float, until: float, *signals: Signal) -> Wait:
+        """Also ends whenever the result of `valid` may have changed."""
+        if now < self.lease_end:
+            until = min(until, self.lease_end)
+        streams = (stream.signal for stream in self.streams)
+        return Wait(until, self.changed, self.streams_changed, *streams, *signals)
 
     @property
     def path(self) -> str:
@@ -357,9 +365,11 @@ class Sessions:
                 one for one in streams if one.result is not None
             ]
             session.streams = (*streams, attempt)
+            session.streams_changed.notify()
 
         request = self._request(session.path, opens=True, stream=True)
         reply = yield from self._keep_alive(session, request, adopt)
+        session.streams_changed.notify()
         if reply is not None:
             unanswered = [one for one in session.streams if one.result is None]
             replaced = finished_before[reply.exchange] + unanswered[:-_UNANSWERED_KEPT]

@@ -13,6 +13,7 @@ import asyncio
 import contextlib
 import inspect
 import sys
+import threading
 from collections.abc import AsyncIterator, Coroutine, Generator, Mapping, Sequence
 from typing import Any, AnyStr, Callable, Optional, TypeVar, Union, cast, overload
 
@@ -55,6 +56,10 @@ async def _run(
         pending.cancel()
         raise
     return pending.result()
+
+
+def _owners() -> tuple[object, object]:
+    return threading.current_thread(), asyncio.current_task()
 
 
 class Client:
@@ -121,14 +126,12 @@ class Held:
         return self._core.valid()
 
     async def __aenter__(self) -> Held:
-        self._core.enter_block()
+        self._core.enter_block(*_owners())
         return self
 
-    async def __aexit__(self, *_: object) -> None:
-        try:
-            await self.release()
-        finally:
-            self._core.leave_block()
+    async def __aexit__(self, error: object = None, *_: object) -> None:
+        await self.release()
+        self._core.leave_block(error)
 
     @property
     def token(self) -> int:
@@ -138,11 +141,29 @@ class Held:
     def key(self) -> str:
         return self._core.key
 
+    async def wait_held(self, timeout: Optional[float] = None) -> bool:
+        with self._core.noticing_loss():
+            return await _run(self._core.runner, self._core.wait_held(timeout))
+
+    async def wait_lost(self, timeout: Optional[float] = None) -> bool:
+        """Canceling the task does not affect the name."""
+        core = self._core
+        operation = core.wait_lost(timeout)
+        try:
+            reported = operation is not None and await _run(core.runner, operation)
+            return core.is_lost(reported)
+        except Unavailable:
+            if core.is_lost(False):  # the client was closed
+                return True
+            raise
+
     async def update(self, value: Value) -> None:
-        await _run(self._core.runner, self._core.update(value))
+        with self._core.noticing_loss():
+            await _run(self._core.runner, self._core.update(value))
 
     async def save(self, value: Union[str, bytes]) -> None:
-        await _run(self._core.runner, self._core.save(value))
+        with self._core.noticing_loss():
+            await _run(self._core.runner, self._core.save(value))
 
     async def release(self) -> None:
         """Releases the name. The release finishes even if the task is canceled."""
@@ -225,6 +246,7 @@ class Holding(_Awaitable[Held]):
     async def _taken(self) -> Held:
         core = self._create()
         try:
+            core.own(*_owners())
             await _run(core.runner, core.acquire(), core.abandon)
             return Held(core)
         except BaseException as error:
@@ -241,7 +263,7 @@ class Holding(_Awaitable[Held]):
         self._entered.append((asyncio.current_task(), held))
         return held
 
-    async def __aexit__(self, *_: object) -> None:
+    async def __aexit__(self, error: object = None, *_: object) -> None:
         # A task may also leave a block that another one has entered.
         task = None
         with contextlib.suppress(RuntimeError):  # the loop has ended
@@ -249,7 +271,7 @@ class Holding(_Awaitable[Held]):
         own = [entry for entry in self._entered if entry[0] is task]
         for entry in own[-1:] or self._entered[:1]:
             self._entered.remove(entry)
-            await entry[1].__aexit__()
+            await entry[1].__aexit__(error)
 
 
 class Changes(AsyncIterator[Change]):
@@ -327,9 +349,15 @@ class Registry:
         self._runner = self._core.runner
 
     def hold(
-        self, key: Key, value: Value = "", *, register_again: bool = False
+        self, key: Key, value: Value = "", *, register_again: bool = True
     ) -> Holding:
         return Holding(lambda: self._core.hold(key, value, register_again))
+
+    def begin_hold(self, key: Key, value: Value = "") -> Held:
+        """Returns the `Held` itself, so it needs no `await`."""
+        core = self._core.hold(key, value, register_again=True, patient=True)
+        core.begin()
+        return Held(core)
 
     def locked(
         self, key: Key, value: Value = "", timeout: Optional[float] = None

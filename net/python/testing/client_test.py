@@ -46,6 +46,11 @@ def refusal(error, detail="", title=""):
     return {"error": error, "detail": detail, "title": title}
 
 
+def after_the_lease():
+    """Only the application's threads see the time pass, as just after a pause."""
+    return mock.patch.object(_core, "now", lambda: math.inf)
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
@@ -180,14 +185,14 @@ class ApiTest(NodeTest):
         self.assertIsInstance(registry.list, mock.AsyncMock)
         self.assertIsInstance(registry.records, mock.AsyncMock)
 
-    def test_a_block_that_outlasts_its_lease_logs_a_warning(self):
+    def test_a_block_that_outlasts_its_lease_raises_and_logs_a_warning(self):
         records, logger = queue.Queue(), logging.getLogger("raregistry")
         handlers = [logging.handlers.QueueHandler(records)]
         with mock.patch.object(logger, "handlers", handlers):
             self.names().lock("kept").release()
-            with mock.patch.object(_core, "now", lambda: math.inf):
+            with self.assertRaises(raregistry.Lost), contextlib.ExitStack() as later:
                 with self.names().locked("k"):
-                    pass
+                    later.enter_context(after_the_lease())
             self.assertIn("'r/k' was lost", records.get(timeout=PATIENCE).message)
 
     def test_the_token_needs_no_new_node_and_is_no_field(self):
@@ -199,50 +204,27 @@ class ApiTest(NodeTest):
         self.assertEqual(dataclasses.astuple(found), fields)
         self.assertNotIn("token", repr(found))
 
-    def test_only_a_block_that_never_checks_its_missing_lock_logs_a_warning(self):
-        looks = (bool, lambda held: held.token, lambda held: held.key)
-
-        async def main():
-            client = raregistry.aio.Client(self.address, timeout=PATIENCE, lease=600)
-            async with client:
-                names = client.unique("r")
-                async with names.lock("k"):
-                    async with names.lock("k", timeout=0) as held:
-                        self.assertFalse(held)
-                    warn.assert_not_called()
-                    async with names.lock("k", timeout=0):
-                        pass
-                    async with await names.lock("k", timeout=0):
-                        pass
-
+    @mock.patch.object(_log, "warn")
+    def test_a_seen_loss_or_another_exception_keeps_a_block_from_raising(self, _):
         names = self.names()
-        with mock.patch.object(_log, "warn") as warn:
-            with names.lock("k") as first:
-                for look in (*looks, lambda held: held.save("state")):
-                    with contextlib.suppress(raregistry.Lost):
-                        with names.lock("k", timeout=0) as held:
-                            look(held)
-                with names.lock("other") as held:
-                    held.release()
-                warn.assert_not_called()
-                with names.lock("k", timeout=0):
-                    warn.assert_not_called()
-                self.assertIn("without holding 'r/k'", warn.call_args.args[0])
-                self.assertTrue(first)
-            with first:
-                pass
-            self.assertEqual(warn.call_count, 2)
-            warn.reset_mock()
-            asyncio.run(main())
-            self.assertEqual(warn.call_count, 2)
+        with contextlib.ExitStack() as later, names.locked("k") as lock:
+            later.enter_context(after_the_lease())
+            self.assertFalse(lock)
+        with self.assertRaises(KeyError), contextlib.ExitStack() as later:
+            with names.locked("k"):
+                later.enter_context(after_the_lease())
+                raise KeyError
 
-    def test_an_endless_block_without_its_lock_logs_one_warning(self):
-        names, texts = self.names(), queue.Queue()
-        with mock.patch.object(_log, "warn", texts.put), names.lock("k"):
-            with mock.patch.object(_core, "_UNCHECKED_BLOCK_MAX", 0):
-                with names.lock("k", timeout=0):
-                    self.assertIn("without holding", texts.get(timeout=PATIENCE))
-        self.assertTrue(texts.empty())
+    @mock.patch.object(_log, "warn")
+    def test_a_lost_or_released_lock_cannot_be_entered(self, _):
+        names = self.names()
+        with names.lock("released") as released:
+            released.release()
+        self.assertRaises(raregistry.Lost, released.__enter__)
+        lost = names.lock("lost")
+        with after_the_lease():
+            self.assertRaises(raregistry.Lost, lost.__enter__)
+        self.assertFalse(lost)
 
     def test_only_a_misspelled_variable_logs_a_warning(self):
         wrong = {"TSL": "TLS", "SECRETFILE": "SECRET_FILE", "http": "HTTP"}
@@ -259,13 +241,6 @@ class ApiTest(NodeTest):
             hints = [text.partition("did you mean RAREGISTRY_")[2] for text in texts]
             self.assertEqual(hints, [f"{wrong[name]}?"] if name in wrong else [], name)
             self.assertNotIn("private", "".join(texts))
-
-    def test_gevent_causes_one_warning(self):
-        monkey = mock.Mock(is_module_patched=lambda name: name == "threading")
-        with mock.patch.dict(sys.modules, {"gevent.monkey": monkey}):
-            with self.assertLogs("raregistry") as logs:
-                raregistry.Client(), raregistry.aio.Client()
-        self.assertEqual(["gevent" in line for line in logs.output], [True])
 
     def test_only_asyncio_may_test_a_name_that_is_not_acquired(self):
         holding = raregistry.aio.Client().unique("r").hold("k")
@@ -335,7 +310,7 @@ class ApiTest(NodeTest):
 
 
 WORKER = """
-import selectors, sys, raregistry
+import select, sys, raregistry
 class Worker:
     names = raregistry.Client(sys.argv[1], timeout=30).unique("r")
     def __del__(self):
@@ -364,7 +339,7 @@ class NoThreadTest(NodeTest):
         self.assertEqual(self.output(source), ["unavailable"] * 2)
 
     def test_a_thread_that_fails_at_its_start(self):
-        source = "del selectors.PollSelector, worker"
+        source = "del select.poll, worker"
         self.assertEqual(self.output(source), ["unavailable"] * 2)
 
 

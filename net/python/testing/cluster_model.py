@@ -242,12 +242,12 @@ class ClusterModel:
 
     def _delete(self, request: Request, session: Optional[Session]) -> Response:
         given = request.parameters
-        process = int(given.get("process", 0))
+        process, removed = int(given.get("process", 0)), 0
         if session is not None and not process and "key" not in given:
             self._end(session)
         elif session is not None:
             mine = (session.number, process)
-            self._remove_all(
+            removed = self._remove_all(
                 lambda key, who: who == mine and given.get("key", key) == key
             )
             if process:
@@ -255,7 +255,7 @@ class ClusterModel:
             if len(session.released) > _FENCES:
                 session.floor = max(session.floor, min(session.released))
                 session.released.remove(min(session.released))
-        return ok(removed=0)
+        return ok(removed=removed)
 
     def _read(self, visit: Visit) -> Optional[Response]:
         given = visit.request.parameters
@@ -314,13 +314,17 @@ class ClusterModel:
             del self.sessions[session.name]
             self._remove_all(lambda _, who: who[0] == session.number)
 
-    def _remove_all(self, matches: Callable[[str, Owner], bool]) -> None:
+    def _remove_all(self, matches: Callable[[str, Owner], bool]) -> int:
+        removed = 0
         for key, queue in self.queues.items():
             for who in [who for who in queue if matches(key, who)]:
                 del queue[who]
+                removed += 1
         for key, holder in tuple(self.names.items()):
             if matches(key, owner(holder)):
                 self._remove(key)
+                removed += 1
+        return removed
 
     def _remove(self, key: str) -> None:
         self._record("unregistered", key)

@@ -62,6 +62,8 @@ class Use:
     hold: Hold
     values: set[Value]  # the last confirmed value, and later ones in doubt
     was_false: bool = False
+    awaits_loss: bool = False
+    false_since: float = math.inf  # while it awaits the loss
 
 
 class Simulation:
@@ -143,7 +145,9 @@ class Simulation:
         wait = math.inf if plain else choose((None, None, 0, 0.5, 5, math.inf))
         again = wait is None and choose((False, True))
         key = choose("ab" if plain else "aaabbcde")
-        hold, began = Hold("r", "unique", key, "first", wait, again), self.world.now
+        patient, began = again and choose((False, True)), self.world.now
+        hold = Hold("r", "unique", key, "first", wait, again, patient)
+        hold.owners = (object(),)  # each has its own thread
 
         def done(_: None, error: Optional[Exception]) -> None:
             if self._requests.pop(hold, None) is None:
@@ -152,8 +156,12 @@ class Simulation:
                 late = self.world.now - began - (wait or 0)
                 self._require(late < 0.8 * TIMEOUT, "slow", late)
             if error is None:
-                self._uses[hold] = Use(client, hold, {"first"})
+                self._uses[hold] = use = Use(client, hold, {"first"})
+                if not plain and choose((False, True)):
+                    self._await_loss(use)
                 return self._later(choose((0.05, 1, 8)), self._work, hold)
+            outage = isinstance(error, (Unavailable, OutcomeUnknown))
+            self._require(not (patient and outage), "gave up", error)
             if isinstance(error, AlreadyRegistered):
                 self._check_refusal(client, hold, error, began)
             self._later(1, self._acquire, client)
@@ -171,13 +179,69 @@ class Simulation:
             client.do(lambda: client.machine.holds.end(hold))
             self._later(0.01, self._acquire, client)
 
+    def _await_loss(self, use: Use) -> None:
+        """Waits for the loss, then for the name to return, and so on."""
+        hold = use.hold
+
+        def wait(machine: Machine) -> Steps[None]:
+            use.awaits_loss, use.false_since = True, math.inf
+            yield from machine.holds.await_loss(hold, math.inf)
+            use.awaits_loss = False
+            self._require(not hold.valid(self.world.now), "needless event", hold.key)
+            self._require(hold.ended or not hold.is_lock, "kept lost lock", hold.key)
+            self.seen["loss event"] += hold in self._uses
+            if not hold.ended:
+                yield from machine.holds.await_held(hold, math.inf)
+
+        def done(_: None, error: Optional[Exception]) -> None:
+            if isinstance(error, Violation):
+                raise error
+            if error is None and not hold.ended:
+                self.seen["held again"] += 1
+                self._await_loss(use)
+
+        def start() -> None:
+            machine = use.client.machine
+            machine.scheduler.spawn(wait(machine), done)
+
+        use.client.do(start)
+
+    def _lock_again(self, use: Use) -> None:
+        """The thread that holds a name asks for the same name as a lock."""
+        client, errors = use.client, []
+        if self.world.now < client.paused_until or not use.hold.valid(self.world.now):
+            return
+        inner = Hold("r", "unique", use.hold.key, "", self.random.choice((5, math.inf)))
+        inner.owners = use.hold.owners
+        call = Call(lambda m: m.holds.acquire(inner), lambda _, e: errors.append(e))
+        client.do(lambda: client.machine.start(call))
+        refused = [type(error) for error in errors] == [AlreadyRegistered]
+        self._require(refused, "deadlock", errors)
+        client.do(lambda: client.machine.cancel(call))
+        self.seen["nested lock"] += 1
+
+    def _release(self, use: Use) -> None:
+        client, hold = use.client, use.hold
+        place = (hold.key, hold.token)
+        del self._uses[hold]
+        self._released[client, hold.key, hold.token] = self.world.now
+        intact = self.world.now >= client.paused_until and hold.valid(self.world.now)
+        cluster = self.world.cluster
+
+        def done(*_: object) -> None:
+            if intact and hold.lost and cluster is self.world.cluster:
+                self._require(place in self._removed, "needless loss", place)
+                self.seen["loss at release"] += 1
+
+        self._call(client, lambda machine: machine.holds.release(hold), done)
+
     def _work(self, hold: Hold) -> None:
         use = self._uses[hold]
         client = use.client
+        if not self.profile.plain_locks and self.random.random() < 0.1:
+            self._lock_again(use)
         if self.profile.plain_locks or self.random.random() < 0.6:
-            del self._uses[hold]
-            self._released[client, hold.key, hold.token] = self.world.now
-            self._call(client, lambda m: m.holds.release(hold), lambda *_: None)
+            self._release(use)
             return self._later(self.random.choice((0, 1)), self._acquire, client)
         values: tuple[Value, ...] = ("", "second", self.random.randrange(100))
         value = self.random.choice(values)
@@ -280,7 +344,12 @@ class Simulation:
                 self._require(not self._reliable, "needless loss", hold.key)
                 self.seen["loss"] += not use.was_false
                 use.was_false = True
+                if use.awaits_loss:
+                    use.false_since = min(use.false_since, now)
+                    due = max(use.false_since, use.client.paused_until)
+                    self._require(now <= due, "late event", hold.key)
                 continue
+            use.false_since = math.inf
             self._require(not (hold.is_lock and use.was_false), "revived", hold.key)
             place = (hold.key, hold.token)
             first = self._tokens.setdefault(place, hold)
@@ -294,6 +363,7 @@ class Simulation:
     ) -> None:
         if isinstance(error, LockTimeout):
             return
+        self._require(not hold.is_lock, "refused instead of queued", error)
         self._require(error.holder, "no holder", error)
         assert error.holder is not None
         released = self._released.get((client, hold.key, error.holder.revision))

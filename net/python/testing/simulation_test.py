@@ -501,6 +501,8 @@ class SimulationTest(unittest.TestCase):
         seen = sweep(range(4))
         for event in ("cancellation", "loss", "LockTimeout", "OutcomeUnknown", "Lost"):
             self.assertGreater(seen[event], 0, event)
+        for event in ("loss event", "held again", "nested lock"):
+            self.assertGreater(seen[event], 0, event)
         self.assertTrue(seen["foreign"] + seen["same token"] and seen["recreated"])
 
     def test_a_seed_determines_the_run(self):
@@ -582,6 +584,28 @@ class PlantedBugTest(unittest.TestCase):
 
         with mock.patch.object(Hold, "valid", valid):
             self.assert_found("revived", "disasters")
+
+    def test_loss_is_reported_only_when_the_cluster_responds(self):
+        def next_change(session, now, until, *signals):
+            return _holds.Wait(until, session.changed, *signals)
+
+        with mock.patch.object(Session, "next_change", next_change):
+            self.assert_found("late event", "disasters")
+
+    def test_thread_waits_for_its_own_lock(self):
+        with mock.patch.object(Holds, "_refuse_deadlock", lambda *_: None):
+            self.assert_found("deadlock", "healthy")
+
+    def test_begin_hold_gives_up(self):
+        with mock.patch.object(Holds, "_register_patiently", Holds._register):
+            self.assert_found("gave up", "hostile")
+
+    def test_repeated_release_counts_as_a_loss(self):
+        def found_nothing(reply):
+            return reply.fields.get("removed") == 0
+
+        with mock.patch.object(_holds, "_found_nothing", found_nothing):
+            self.assert_found("needless loss", "lossy")
 
     def test_unanswered_claim_is_kept(self):
         withdraw = Holds._withdraw

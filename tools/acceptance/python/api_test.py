@@ -223,7 +223,7 @@ class ApiTest(ClusterTest):
     def test_register_again(self):
         proxy = self.proxy()
         names = self.names(proxy.endpoint, lease=6)
-        once, again = names.hold("once"), names.hold("again", register_again=True)
+        once, again = names.hold("once", register_again=False), names.hold("again")
         again.update("latest")
         token, observer = again.token, self.names()
         for session in {one.session for one in observer.list()}:

@@ -153,8 +153,9 @@ multiprocessing.get_context("fork").Process(target=child).start()
                 self.assertRaisesRegex(TypeError, "async with", bool, shared)
 
                 async def fail():
-                    async with shared as lock:
-                        self.assertFalse(lock)
+                    with self.assertRaises(raregistry.LockTimeout):
+                        async with shared:
+                            self.fail("the block ran without the lock")
 
                 async with shared as lock:
                     await asyncio.create_task(fail())

@@ -27,6 +27,7 @@ class ClusterTest(unittest.TestCase):
 
     cluster: Cluster
     endpoints: str
+    python = sys.executable  # for `program` and `output`
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -64,7 +65,7 @@ class ClusterTest(unittest.TestCase):
         """Starts Python. The program finds this test's registry in `sys.argv[1]`."""
         usual = {"PYTHONPATH": PACKAGE, "RAREGISTRY_HTTP": self.endpoints}
         process = subprocess.Popen(
-            [sys.executable, "-B", "-u", "-c", source, self.registry],
+            [self.python, "-B", "-u", "-c", source, self.registry],
             env=usual | environment,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
