@@ -266,7 +266,7 @@ def _sockets_locked_forever() -> bool:
 
 def _log_loss(hold: Hold) -> None:
     cause = "its lease was not renewed in time, or its session ended"
-    if not hold.token:
+    if not hold.token or hold.valid(now()):  # a refused save has revealed it
         cause = "its name was removed or can no longer be read"
     if hold.error is not None:
         cause = str(hold.error)

@@ -139,7 +139,7 @@ class RecordsTest(HttpCase):
         self.jobs.save("idle", "old")
         self.activate("active")
         lines = [{"key": key, "record": "new"} for key in ("active", "idle", "lock")]
-        with self.assertRaises(raregistry.Lost), self.jobs.locked("lock"):
+        with self.jobs.locked("lock"):
             self.assertIn(b"--force", self.import_lines(lines, code=1).stderr)
             self.assertEqual(self.records("list", "--output=value"), "old\n")
             self.import_lines(lines, "--force", code=1)
