@@ -1,106 +1,172 @@
 #include "tools/ctl/change_runner.h"
 
+#include <poll.h>
 #include <spawn.h>
+#include <sys/eventfd.h>
+#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <chrono>
+#include <algorithm>
+#include <array>
 #include <cstdio>
 #include <cstring>
 #include <random>
 #include <utility>
 
+#include "net/runtime/event_loop.h"
+#include "raft/base/check.h"
+#include "tools/ctl/guard/descendants.h"
+#include "tools/ctl/guard/foreground_process.h"
+
 namespace raregistry::tools::registryctl {
 namespace {
 
-constexpr std::chrono::seconds kRetryPause(5);
+constexpr raft::Duration kRetryPause = raft::Millis(5'000);
+constexpr raft::Duration kSlowRun = raft::Millis(30'000);
 
-// Like waitpid, but reports a command that seems to hang. It does not kill the
-// command, because half a reload can be worse than a late one.
-pid_t AwaitRunCommand(pid_t process, int* status) {
-  constexpr int kSlowSeconds = 30;
-  constexpr std::chrono::milliseconds kExitCheckInterval(10);
-  const auto slow_at =
-      std::chrono::steady_clock::now() + std::chrono::seconds(kSlowSeconds);
-  do {
-    std::this_thread::sleep_for(kExitCheckInterval);
-    const pid_t ended = waitpid(process, status, WNOHANG);
-    if (ended != 0) return ended;
-  } while (std::chrono::steady_clock::now() < slow_at);
-  std::fprintf(stderr,
-               "registryctl watch: --run: the command (process %d) is still "
-               "running after %d s; the next run waits for it\n",
-               process, kSlowSeconds);
-  const pid_t ended = waitpid(process, status, 0);
-  std::fputs("registryctl watch: --run: the slow command has ended\n", stderr);
-  return ended;
+int WholeSeconds(raft::Duration duration) {
+  return static_cast<int>(duration.value() / 1'000'000);
 }
 
 }  // namespace
 
 ChangeRunner::ChangeRunner(std::string command, raft::Duration spread,
                            bool retries)
-    : command_(std::move(command)),
-      spread_(spread),
-      retries_(retries),
-      thread_([this] { Work(); }) {}
+    : command_(std::move(command)), spread_(spread), retries_(retries) {
+  signal(SIGCHLD, SIG_DFL);  // The kernel must keep the command's exit status.
+  const sigset_t not_ignored = SignalsToPass();
+  sigset_t signals;
+  sigemptyset(&signals);
+  sigaddset(&signals, SIGCHLD);
+  for (const int number : {SIGHUP, SIGINT, SIGQUIT, SIGTERM}) {
+    if (sigismember(&not_ignored, number) == 1) sigaddset(&signals, number);
+  }
+  CHECK_EQ(pthread_sigmask(SIG_BLOCK, &signals, &original_mask_), 0);
+  signals_ = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+  CHECK_GE(signals_, 0);
+  wake_ = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+  CHECK_GE(wake_, 0);
+  thread_ = std::thread([this] { Work(); });
+}
 
 ChangeRunner::~ChangeRunner() {
-  {
-    const std::lock_guard lock(mutex_);
-    over_ = true;
-  }
-  told_.notify_one();
+  over_ = true;
+  CHECK_EQ(eventfd_write(wake_, 1), 0);
   thread_.join();
+  close(wake_);
+  close(signals_);
+  pthread_sigmask(SIG_SETMASK, &original_mask_, nullptr);
 }
 
 void ChangeRunner::Changed() {
-  {
-    const std::lock_guard lock(mutex_);
-    changed_ = true;
-  }
-  told_.notify_one();
+  changed_ = true;
+  CHECK_EQ(eventfd_write(wake_, 1), 0);
 }
 
 void ChangeRunner::Work() {
   std::mt19937_64 draws(std::random_device{}());
-  std::unique_lock lock(mutex_);
+  const auto has_news = [this] { return changed_ || stopping(); };
   while (true) {
-    told_.wait(lock, [this] { return changed_ || over_; });
-    if (over_) return;
-    const std::chrono::microseconds pause(
+    Await(raft::Time::Never(), has_news);
+    const raft::Duration pause(
         std::uniform_int_distribution<int64_t>(0, spread_.value())(draws));
-    if (told_.wait_for(lock, pause, [this] { return over_; })) return;
+    Await(net::Now() + pause, [this] { return stopping(); });
+    if (stopping()) break;
     changed_ = false;
-    lock.unlock();
-    const bool succeeded = RunOnce();
-    lock.lock();
-    if (!succeeded && retries_) {
-      told_.wait_for(lock, kRetryPause, [this] { return changed_ || over_; });
+    if (!RunOnce() && retries_) {
+      Await(net::Now() + kRetryPause, has_news);
       changed_ = true;
     }
   }
+  if (stop_signal_ != 0) _exit(EndLike({.signal = stop_signal_}));
 }
 
-bool ChangeRunner::RunOnce() const {
+bool ChangeRunner::RunOnce() {
   std::string shell = "/bin/sh";
   std::string option = "-c";
   std::string command = command_;
   char* const argv[] = {shell.data(), option.data(), command.data(), nullptr};
-  pid_t process = 0;
-  const int failed =
-      posix_spawn(&process, shell.c_str(), nullptr, nullptr, argv, environ);
-  int status = 0;
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
+  posix_spawnattr_setsigmask(&attributes, &original_mask_);
+  const int failed = posix_spawn(&process_, shell.c_str(), nullptr, &attributes,
+                                 argv, environ);
+  posix_spawnattr_destroy(&attributes);
   if (failed != 0) {
     std::fprintf(stderr, "registryctl watch: --run: cannot start /bin/sh: %s\n",
                  std::strerror(failed));
-  } else if (AwaitRunCommand(process, &status) == process && status != 0) {
+    return false;
+  }
+  AwaitCommand();
+  if (status_ != 0) {
     std::fprintf(
         stderr, "registryctl watch: --run: the command %s %d\n",
-        WIFEXITED(status) ? "exited with code" : "was killed by signal",
-        WIFEXITED(status) ? WEXITSTATUS(status) : WTERMSIG(status));
+        WIFEXITED(status_) ? "exited with code" : "was killed by signal",
+        WIFEXITED(status_) ? WEXITSTATUS(status_) : WTERMSIG(status_));
   }
-  return failed == 0 && status == 0;
+  return status_ == 0;
+}
+
+// Half a reload can be worse than a late one, so a slow command is only
+// reported. After a signal to stop, however, the wait must have a limit, or a
+// service manager kills this process and the command is left behind.
+void ChangeRunner::AwaitCommand() {
+  const auto ended = [this] { return process_ == 0; };
+  const auto ended_or_told = [&] { return ended() || stop_signal_ != 0; };
+  Await(net::Now() + kSlowRun, ended_or_told);
+  const bool slow = !ended_or_told();
+  if (slow) {
+    std::fprintf(stderr,
+                 "registryctl watch: --run: the command (process %d) is still "
+                 "running after %d s; the next run waits for it\n",
+                 process_, WholeSeconds(kSlowRun));
+    Await(raft::Time::Never(), ended_or_told);
+  }
+  if (!ended()) {
+    std::fprintf(stderr,
+                 "registryctl watch: --run: received SIG%s; the command "
+                 "(process %d) has %d s to finish before it is killed\n",
+                 sigabbrev_np(stop_signal_), process_,
+                 WholeSeconds(kStopPatience));
+    Await(net::Now() + kStopPatience, ended);
+  }
+  if (!ended()) {
+    Descendants().KillTree(process_);
+    Await(raft::Time::Never(), ended);
+  }
+  if (slow) {
+    std::fputs("registryctl watch: --run: the slow command has ended\n",
+               stderr);
+  }
+}
+
+void ChangeRunner::Await(raft::Time until, const std::function<bool()>& done) {
+  while (true) {
+    eventfd_t wakes = 0;
+    eventfd_read(wake_, &wakes);  // fails if there was none
+    signalfd_siginfo signal = {};
+    while (read(signals_, &signal, sizeof(signal)) == sizeof(signal)) {
+      if (signal.ssi_signo != SIGCHLD && stop_signal_ == 0) {
+        stop_signal_ = static_cast<int>(signal.ssi_signo);
+      }
+    }
+    // The first process of a container also gets the orphans of others.
+    int status = 0;
+    for (pid_t child = 0; (child = waitpid(-1, &status, WNOHANG)) > 0;) {
+      if (child != process_) continue;
+      process_ = 0;
+      status_ = status;
+    }
+    const raft::Time now = net::Now();
+    if (done() || now >= until) return;
+    std::array<pollfd, 2> files = {
+        {{.fd = signals_, .events = POLLIN}, {.fd = wake_, .events = POLLIN}}};
+    const raft::Duration left =
+        std::min(until, now + raft::Millis(60'000)) - now;
+    poll(files.data(), files.size(), static_cast<int>(left.value() / 1000 + 1));
+  }
 }
 
 }  // namespace raregistry::tools::registryctl

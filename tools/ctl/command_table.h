@@ -107,11 +107,12 @@ Without --timeout, registryctl waits indefinitely for the lock. The timeout does
 long COMMAND runs. registryctl holds the lock until COMMAND and all of its child processes have
 exited. To see the current holders, run `registryctl list locks`.
 
-COMMAND is stopped if the lock is lost or registryctl is killed. Another user's processes cannot
-be stopped, so write `sudo registryctl lock job -- work`, not `registryctl lock job -- sudo work`.
+COMMAND and its child processes are stopped if the lock is lost, or if registryctl or one of its
+helper processes is killed. Another user's processes cannot be stopped, so write
+`sudo registryctl lock job -- work`, not `registryctl lock job -- sudo work`.
 
 Exit codes:
-  123    the lock was lost while COMMAND was running
+  123    the lock was lost, or a helper process was killed, while COMMAND was running
   124    the lock did not become free before the timeout
   125    usage error, the cluster refused the request or did not respond, or an
          enclosing `registryctl lock` already holds this lock
@@ -159,7 +160,8 @@ watch has to reload the list after an outage. --timeout limits single requests, 
 watch runs.
 
 With --run, the watch prints no changes. Instead, it runs COMMAND in a shell at startup and
-after each change. Runs of COMMAND never overlap.
+after each change. Runs of COMMAND never overlap. If a signal stops the watch during a run,
+COMMAND gets 5 s to finish, and is then killed with its child processes.
 
 With --write=FILE, the watch keeps FILE up to date instead. FILE gets one line, made from the
 template --line, for each different value of the form HOST:PORT; other values are skipped with a

@@ -60,6 +60,17 @@ TEST_F(ProcessEnvironmentTest, AnUnkillableProcessIsNamed) {
               HasSubstr("could not stop process " + server));
   EXPECT_EQ(instance->Wait(), 123);
   kill(std::stoi(server), SIGKILL);
+
+  const Child unguarded =
+      Start("exec " + powerless + "registryctl lock other -- " + as_other +
+            "sh -c 'echo begun $$ $PPID; exec sleep 100' 2>&1");
+  const std::string job_and_guard = Await(unguarded, "begun ");
+  const pid_t job = std::stoi(job_and_guard);
+  kill(std::stoi(job_and_guard.substr(job_and_guard.find(' '))), SIGKILL);
+  EXPECT_THAT(Await(unguarded, "registryctl: the helper process"),
+              HasSubstr(absl::StrCat("could not stop process ", job)));
+  EXPECT_EQ(unguarded->Wait(), 123);
+  kill(job, SIGKILL);
 }
 
 TEST_F(ProcessEnvironmentTest, ACommandEndsWithItsLockWithoutProc) {

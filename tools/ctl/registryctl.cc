@@ -11,6 +11,7 @@
 #include "registry/text/secret_text.h"
 #include "tools/common/output.h"
 #include "tools/ctl/command_table.h"
+#include "tools/ctl/guard/descendants.h"
 #include "tools/ctl/registryctl_command.h"
 
 namespace raregistry::tools::registryctl {
@@ -176,6 +177,7 @@ int Main(std::vector<std::string> args) {
 int main(int argc, char** argv) {
   using namespace raregistry::tools;
   OpenStandardFiles();
+  registryctl::ReapOrphansIfFirstProcess();
   const int code = registryctl::Main(
       std::vector<std::string>(argv + std::min(argc, 1), argv + argc));
   return FinishOutput("registryctl", code, registryctl::kNotPrinted);

@@ -251,11 +251,11 @@ int RunWatch(Invocation* ctl) {
   if (flags.after.has_value()) {
     return WatchAfter(*ctl, range, registry::Revision(*flags.after));
   }
-  FollowedNames names(ctl->ReadOptions(), ctl->word(0), range);
   std::optional<ChangeRunner> runner;
   if (flags.command.has_value()) {
     runner.emplace(*flags.command, flags.spread, flags.file.has_value());
   }
+  FollowedNames names(ctl->ReadOptions(), ctl->word(0), range);
   std::optional<AddressFile> file;
   if (flags.file.has_value()) {
     file.emplace(*flags.file,

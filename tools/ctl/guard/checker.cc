@@ -1,6 +1,5 @@
 #include "tools/ctl/guard/checker.h"
 
-#include <fcntl.h>
 #include <netdb.h>
 #include <poll.h>
 #include <signal.h>
@@ -19,6 +18,7 @@
 #include "absl/strings/str_cat.h"
 #include "net/runtime/event_loop.h"
 #include "tools/ctl/guard/descendants.h"
+#include "tools/ctl/guard/helper_process.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -126,7 +126,7 @@ class CheckLoop {
       ended = waitpid(child, &status, WNOHANG) == child;
     }
     // Processes that each check leaves behind would pile up.
-    if (HasChildren()) {
+    if (ReapChildren()) {
       kill(-child, SIGKILL);
       Descendants().Signal(SIGKILL, 0);
     }
@@ -135,41 +135,10 @@ class CheckLoop {
                                 check_.timeout.value() / 1000, " ms");
   }
 
-  // Also reaps those that have exited.
-  static bool HasChildren() {
-    pid_t reaped = 0;
-    do {
-      reaped = waitpid(-1, nullptr, WNOHANG);
-    } while (reaped > 0);
-    return reaped == 0;
-  }
-
   const ReadinessCheck& check_;
   const int guard_;
   int exits_ = -1;  // signalfd(2)
 };
-
-// Leaves the signals, the terminal and the files to the command.
-void Detach(int kept) {
-  setpgid(0, 0);
-  sigset_t all;
-  sigfillset(&all);
-  sigprocmask(SIG_SETMASK, &all, nullptr);
-  signal(SIGCHLD, SIG_DFL);
-  AdoptOrphans();
-  const int nothing = open("/dev/null", O_RDWR);
-  constexpr int kFilesMax = 1024;
-  for (int file = 0; file <= STDERR_FILENO; ++file) {
-    if (file != kept) {
-      dup2(nothing, file);
-    }
-  }
-  for (int file = STDERR_FILENO + 1; file < kFilesMax; ++file) {
-    if (file != kept) {
-      close(file);
-    }
-  }
-}
 
 }  // namespace
 
@@ -182,7 +151,10 @@ Checker::Checker(const ReadinessCheck& check) {
   const pid_t process = fork();
   if (process == 0) {
     Close();
-    Detach(ends[1]);
+    LeaveSignalsToCommand();
+    signal(SIGCHLD, SIG_DFL);
+    AdoptOrphans();
+    KeepOnlyFile(ends[1]);
     CheckLoop(check, ends[1]).Run();
     _exit(0);
   }

@@ -43,6 +43,36 @@ std::vector<pid_t> ChildrenByNumber() {
 
 void AdoptOrphans() { CHECK_EQ(prctl(PR_SET_CHILD_SUBREAPER, 1), 0); }
 
+bool ReapChildren() {
+  pid_t reaped = 0;
+  do {
+    reaped = waitpid(-1, nullptr, WNOHANG);
+  } while (reaped > 0);
+  return reaped == 0;
+}
+
+void ReapOrphansIfFirstProcess() {
+  if (getpid() != 1) return;
+  // Unlike SIG_IGN, the flag does not survive exec.
+  struct sigaction action = {};
+  CHECK_EQ(sigaction(SIGCHLD, nullptr, &action), 0);
+  action.sa_flags |= SA_NOCLDWAIT;
+  CHECK_EQ(sigaction(SIGCHLD, &action, nullptr), 0);
+  ReapChildren();  // of the script that has executed this program
+}
+
+std::string NotStoppedText(std::string_view cause,
+                           const std::vector<pid_t>& left, bool name_is_gone) {
+  std::string text(cause);
+  text += ", but registryctl could not stop ";
+  text += left.empty() ? "processes that are not visible in /proc" : "process";
+  for (const pid_t process : left) text += " " + std::to_string(process);
+  if (name_is_gone) {
+    text += "; the command may now overlap with the next holder's command";
+  }
+  return text;
+}
+
 // 0: it has ended.
 pid_t Descendants::ParentOf(const std::string& process) const {
   std::ifstream file(proc_ + "/" + process + "/stat");
@@ -58,7 +88,7 @@ pid_t Descendants::ParentOf(const std::string& process) const {
   return parent;
 }
 
-std::vector<pid_t> Descendants::Find(pid_t child) const {
+std::vector<pid_t> Descendants::Below(pid_t root) const {
   std::multimap<pid_t, pid_t> children;
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(proc_, error)) {
@@ -69,12 +99,17 @@ std::vector<pid_t> Descendants::Find(pid_t child) const {
     if (wrong != std::errc() || end != name.data() + name.size()) continue;
     children.emplace(ParentOf(name), process);
   }
-  std::vector<pid_t> found = {getpid()};
+  std::vector<pid_t> found = {root};
   for (size_t i = 0; i < found.size(); ++i) {
     const auto [first, last] = children.equal_range(found[i]);
     for (auto it = first; it != last; ++it) found.push_back(it->second);
   }
   found.erase(found.begin());
+  return found;
+}
+
+std::vector<pid_t> Descendants::Find(pid_t child) const {
+  std::vector<pid_t> found = Below(getpid());
   if (child != 0 && !std::ranges::contains(found, child)) {
     found.insert(found.begin(), child);
   }
@@ -89,6 +124,21 @@ std::vector<pid_t> Descendants::Signal(int signal, pid_t child) const {
     }
   }
   return refused;
+}
+
+// All processes are stopped first. Otherwise one of them could start a child
+// just before it is killed, and that orphan would no longer be in the tree.
+void Descendants::KillTree(pid_t child) const {
+  std::set<pid_t> tree = {child};
+  kill_(child, SIGSTOP);
+  for (bool grew = true; std::exchange(grew, false);) {
+    for (const pid_t process : Below(child)) {
+      if (tree.insert(process).second && kill_(process, SIGSTOP) == 0) {
+        grew = true;
+      }
+    }
+  }
+  for (const pid_t process : tree) kill_(process, SIGKILL);
 }
 
 }  // namespace raregistry::tools::registryctl

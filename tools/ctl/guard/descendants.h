@@ -7,13 +7,31 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
+#include "raft/base/types.h"
+
 namespace raregistry::tools::registryctl {
+
+// The time that a process gets to exit, unless stopping it is urgent.
+inline constexpr raft::Duration kStopPatience = raft::Millis(5'000);
 
 // From here on, a process whose parent ends becomes a child of this one.
 void AdoptOrphans();
+
+// Reaps the children that have exited. Returns whether any child is left.
+bool ReapChildren();
+
+// In the first process of a container, lets the kernel reap all children,
+// including the orphans that it adopts. Programs that this process executes are
+// not affected. Code that needs an exit status must set SIGCHLD's action again.
+void ReapOrphansIfFirstProcess();
+
+// The message for processes that are `left` although `cause` had to end them.
+std::string NotStoppedText(std::string_view cause,
+                           const std::vector<pid_t>& left, bool name_is_gone);
 
 class Descendants {
  public:
@@ -31,8 +49,12 @@ class Descendants {
   // Signals all descendants. Returns those that this process is not permitted
   // to signal, such as commands under sudo.
   std::vector<pid_t> Signal(int signal, pid_t child) const;
+  // Kills `child` and its descendants, but no other child of this process.
+  void KillTree(pid_t child) const;
 
  private:
+  // The live descendants of `root` that /proc shows, children first.
+  std::vector<pid_t> Below(pid_t root) const;
   pid_t ParentOf(const std::string& process) const;
 
   const std::string proc_;

@@ -17,6 +17,7 @@
 #include "net/runtime/event_loop.h"
 #include "raft/base/check.h"
 #include "tools/ctl/guard/guard_report.h"
+#include "tools/ctl/guard/warden.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
@@ -80,11 +81,10 @@ sigset_t SignalsToPass() {
 }
 
 ForegroundProcess::ForegroundProcess(const sigset_t& signals,
-                                     SignalMonitor* monitor, pid_t guard,
+                                     SignalMonitor* monitor,
                                      raft::Duration drain_pause, int news,
                                      int alive)
     : monitor_(monitor),
-      guard_(guard),
       drain_pause_(drain_pause),
       news_(news),
       alive_(alive),
@@ -187,9 +187,9 @@ bool ForegroundProcess::OnNews() {
   if (state_ == State::kWithdrawn) return !any;
   if (!any) {
     if (state_ == State::kEnded) return true;
-    std::fprintf(stderr,
-                 "registryctl: the helper process that held the name was "
-                 "killed, so the command was stopped too\n");
+    // The warden has closed the pipe too, so no process is left.
+    std::fprintf(stderr, "registryctl: %s, so the command was stopped too\n",
+                 kGuardKilled);
     ending_.code = state_ == State::kWaiting ? kNotStarted : kNameLost;
     return true;
   }
@@ -209,6 +209,7 @@ bool ForegroundProcess::OnNews() {
     case GuardReport::Kind::kStartedInstance:
       drains_ = told.kind == GuardReport::Kind::kStartedInstance;
       state_ = State::kRunning;
+      guard_ = told.sender;
       command_ = told.number;
       return false;
     case GuardReport::Kind::kEnded:
@@ -221,6 +222,9 @@ bool ForegroundProcess::OnNews() {
       if (told.number != GuardReport::kAsCommand) {
         ending_ = {.code = told.number};
       }
+      // A daemon that the command has left may now continue. The write fails
+      // only if the guard has exited.
+      static_cast<void>(!write(alive_, "!", 1));
       return true;
   }
   return true;
@@ -231,11 +235,6 @@ int RunGuarded(const GuardedCommand& command) {
   const sigset_t signals = SignalsToPass();
   sigprocmask(SIG_BLOCK, &signals, &origin.mask);
   std::optional<SignalMonitor> monitor(std::in_place, signals);
-  std::optional<Checker> checker;
-  if (command.check.has_value() && !checker.emplace(*command.check).ok()) {
-    std::perror("registryctl: cannot start the check");
-    return kNotStarted;
-  }
   std::array<int, 2> alive = {};
   std::array<int, 2> news = {};
   if (pipe2(alive.data(), O_CLOEXEC) != 0 ||
@@ -243,23 +242,20 @@ int RunGuarded(const GuardedCommand& command) {
     std::perror("registryctl: pipe");
     return kNotStarted;
   }
-  const pid_t guard = fork();
-  if (guard < 0) {
+  const pid_t warden = fork();
+  if (warden < 0) {
     std::perror("registryctl: fork");
     return kNotStarted;
   }
-  if (guard == 0) {
+  if (warden == 0) {
     close(alive[1]);
     close(news[0]);
-    RunGuard(command, origin, alive[0], news[1],
-             checker.has_value() ? &*checker : nullptr);
-    _exit(0);
+    RunWarden(command, origin, alive[0], news[1]);
   }
-  checker.reset();
   close(alive[0]);
   close(news[1]);
   const Ending ending =
-      ForegroundProcess(signals, &*monitor, guard, command.drain_pause, news[0],
+      ForegroundProcess(signals, &*monitor, command.drain_pause, news[0],
                         alive[1])
           .Run();
   monitor.reset();

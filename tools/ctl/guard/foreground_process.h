@@ -36,10 +36,9 @@ int EndLike(const Ending& ending);
 class ForegroundProcess {
  public:
   // `signals` must be blocked. `news` is the pipe from the guard. Closing
-  // `alive` tells the guard to give up.
+  // `alive` without writing to it tells the guard to give up.
   ForegroundProcess(const sigset_t& signals, SignalMonitor* monitor,
-                    pid_t guard, raft::Duration drain_pause, int news,
-                    int alive);
+                    raft::Duration drain_pause, int news, int alive);
 
   Ending Run();
 
@@ -63,13 +62,13 @@ class ForegroundProcess {
   bool OnNews();
 
   SignalMonitor* const monitor_;
-  const pid_t guard_;
   const raft::Duration drain_pause_;
   const int news_;
   const int alive_;
   const int arrived_;  // signalfd(2)
   State state_ = State::kWaiting;
   raft::Time patience_ = raft::Time::Never();  // of kWithdrawn
+  pid_t guard_ = 0;
   pid_t command_ = 0;
   Ending ending_;
   bool refused_ = false;  // it was told that the command cannot be signalled

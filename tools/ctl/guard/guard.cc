@@ -28,6 +28,7 @@
 #include "tools/ctl/guard/descendants.h"
 #include "tools/ctl/guard/enclosing_lock.h"
 #include "tools/ctl/guard/guard_report.h"
+#include "tools/ctl/guard/helper_process.h"
 #include "tools/ctl/guard/instance_name.h"
 
 namespace raregistry::tools::registryctl {
@@ -39,8 +40,6 @@ using registry::Error;
 constexpr registry::HeldId kHeld{1};
 // The interval between two checks of the processes and the lease.
 constexpr raft::Duration kGuardLook = Millis(50);
-// The time from SIGTERM to SIGKILL, unless stopping the command is urgent.
-constexpr raft::Duration kPatience = Millis(5'000);
 // The delay before the guard reports what it is waiting for, and the interval
 // between two lookups of the holder.
 constexpr raft::Duration kAsk = Millis(1'000);
@@ -49,15 +48,21 @@ constexpr raft::Duration kAsk = Millis(1'000);
 constexpr char kHeldVariable[] = "RAREGISTRY_HELD";
 constexpr char kUnchecked[] =
     "the helper process that ran the check was killed";
+constexpr char kWardenKilled[] = "the helper process command-warden was killed";
+// Other programs end the session of a process that has exited, if its life
+// names that process (registry/protocol/life.h). A singleton's life names none:
+//   1. The guard is killed, and the warden has not yet killed the command.
+//   2. Another `run` on this machine finds the guard gone, and takes the name.
+constexpr char kSingletonLife[] = "guarded";
 
 // The process that holds the name.
 class Guard {
  public:
-  // `parent` becomes readable when registryctl has exited.
-  Guard(const GuardedCommand& command, const Origin& origin, int parent,
-        int news, Launcher* launcher, Checker* checker)
+  Guard(const GuardedCommand& command, const Origin& origin, pid_t warden,
+        int parent, int news, Launcher* launcher, Checker* checker)
       : command_(command),
         first_process_(origin.process == 1),
+        warden_(warden),
         parent_(parent),
         news_(news),
         launcher_(launcher),
@@ -97,12 +102,16 @@ class Guard {
     }
     hold_ = hold;
     if (checker_ == nullptr) loop_.Post([this] { link_.Do(hold_); });
-    while (!checker_ && !held_ && !result_.has_value() && !ParentHasGone()) {
+    while (!checker_ && !held_ && !result_.has_value() && !ParentHasGone() &&
+           !WardenHasGone()) {
       LookUpHolder();
       Turn();
     }
     ask_at_ = raft::Time::Never();
-    if ((held_ || (checker_ != nullptr && !ParentHasGone())) && Start()) {
+    if (WardenHasGone()) {
+      result_ = {kNotStarted, std::string(kWardenKilled) +
+                                  ", so the command was not started"};
+    } else if ((held_ || (checker_ && !ParentHasGone())) && Start()) {
       while (Reap()) {
         if (instance_.has_value()) TendInstance();
         if (!ending_) ending_ = WhyEnd();
@@ -124,7 +133,7 @@ class Guard {
 
   static registry::ClientOptions OptionsOf(const GuardedCommand& command) {
     registry::ClientOptions options = net::WithEntropy(command.client);
-    options.life = net::OwnLife();
+    options.life = command.own_key ? net::OwnLife() : kSingletonLife;
     options.read_identities = true;  // Messages name the holder's program.
     return options;
   }
@@ -324,10 +333,15 @@ class Guard {
            std::string::npos;
   }
 
-  bool ParentHasGone() const {
+  int ParentEvents() const {
     pollfd parent{.fd = parent_, .events = POLLIN, .revents = 0};
-    return poll(&parent, 1, 0) > 0;
+    return poll(&parent, 1, 0) > 0 ? parent.revents : 0;
   }
+  bool ParentHasGone() const { return ParentEvents() != 0; }
+  // The state of the command cannot tell this: SIGKILL to the process group
+  // ends the command too, but not its children in other groups.
+  bool ParentWasKilled() const { return ParentEvents() == POLLHUP; }
+  bool WardenHasGone() const { return getppid() != warden_; }
 
   // This must match Program::WantSessionFor and Client::NonceOf.
   std::string LockNonce() const {
@@ -427,19 +441,19 @@ class Guard {
     const raft::Duration lease = command_.client.session_ttl;
     name_is_gone_ =
         lost_ || (command_.lock && Left() < raft::Duration(lease.value() / 3));
-    const bool unchecked = instance_.has_value() && instance_->unchecked();
-    if (unchecked) {
-      result_ = {kNameLost,
-                 std::string(kUnchecked) + ", so the command was stopped too"};
+    if (instance_.has_value() && instance_->unchecked()) killed_ = kUnchecked;
+    if (WardenHasGone()) killed_ = kWardenKilled;
+    if (!killed_.empty()) {
+      result_ = {kNameLost, killed_ + ", so the command was stopped too"};
     }
-    const bool abandoned = unchecked || (child_ != 0 && ParentHasGone());
+    const bool abandoned = !killed_.empty() || ParentWasKilled();
     // When the first process of a container exits, the kernel kills all others.
     // The guard would die before it could release the name.
     const bool last = child_ == 0 && first_process_;
     if (!name_is_gone_ && !abandoned && !last) return false;
     kill_at_ = net::Now();
     if (last) return true;
-    kill_at_ = kill_at_ + kPatience;
+    kill_at_ = kill_at_ + kStopPatience;
     descendants_.Signal(SIGTERM, child_);
     descendants_.Signal(SIGCONT, child_);  // a stopped process cannot exit
     return true;
@@ -454,21 +468,14 @@ class Guard {
     std::vector<pid_t> left = descendants_.Signal(SIGKILL, child_);
     // Processes of other users cannot be killed. The others no longer run, but
     // a busy machine may need a moment to remove them.
-    if (left.empty() && now - kill_at_ < kPatience) return;
+    if (left.empty() && now - kill_at_ < kStopPatience) return;
     kill_again_at_ = now + kAsk;
     if (returned_) return;
     // The kernel ends the rest when the first process of a container exits.
     if (!name_is_gone_ && !result_.has_value()) return Return({});
     if (left.empty()) left = descendants_.Find(child_);
-    std::string text = name_is_gone_ ? WhyLost() : kUnchecked;
-    text += ", but registryctl could not stop ";
-    text +=
-        left.empty() ? "processes that are not visible in /proc" : "process";
-    for (const pid_t process : left) text += " " + std::to_string(process);
-    if (name_is_gone_) {
-      text += "; the command may now overlap with the next holder's command";
-    }
-    Return({kNameLost, text});
+    Return({kNameLost, NotStoppedText(name_is_gone_ ? WhyLost() : killed_, left,
+                                      name_is_gone_)});
   }
 
   // Stores a process ID in the value, so that `list locks` shows which process
@@ -489,6 +496,7 @@ class Guard {
   registry::HoldName hold_;
   std::set<registry::SessionId> lock_sessions_;  // including those that ended
   const bool first_process_;  // registryctl is process 1 of a container
+  const pid_t warden_;
   const int parent_;
   const int news_;
   Launcher* const launcher_;
@@ -520,6 +528,7 @@ class Guard {
   pid_t child_ = 0;  // 0 once the command has exited
   pid_t named_ = 0;  // the process in the value; 0 means registryctl
   bool name_is_gone_ = false;
+  std::string killed_;  // says which helper process was killed, if any
   bool ending_ = false;
   raft::Time kill_at_;
   raft::Time kill_again_at_;
@@ -537,24 +546,20 @@ void CloseInheritedFiles() {
 
 }  // namespace
 
-void RunGuard(const GuardedCommand& command, const Origin& origin, int parent,
-              int news, Checker* checker) {
-  // The guard must not react to signals from the terminal, or to those that
-  // systemd sends to a whole service, because the command may need time to
-  // exit.
-  setpgid(0, 0);
-  sigset_t all;
-  sigfillset(&all);
-  sigprocmask(SIG_SETMASK, &all, nullptr);
+void RunGuard(const GuardedCommand& command, const Origin& origin, pid_t warden,
+              int parent, int news, Checker* checker) {
+  LeaveSignalsToCommand();  // which may need time to exit
   Launcher launcher(command.argv, origin);
-  sigdelset(&all, SIGCHLD);
-  sigprocmask(SIG_SETMASK, &all, nullptr);
+  sigset_t exits;
+  sigemptyset(&exits);
+  sigaddset(&exits, SIGCHLD);
+  sigprocmask(SIG_UNBLOCK, &exits, nullptr);
   CloseInheritedFiles();
   AdoptOrphans();
   const auto kind =
       command.before ? command.before() : registry::RegistryKind::kUnique;
   if (!kind) return Tell(news, GuardReport::Kind::kReturn, kNotStarted);
-  Guard(command, origin, parent, news, &launcher, checker).Run(*kind);
+  Guard(command, origin, warden, parent, news, &launcher, checker).Run(*kind);
 }
 
 }  // namespace raregistry::tools::registryctl

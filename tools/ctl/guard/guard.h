@@ -3,17 +3,18 @@
 //
 //   registryctl       forwards signals, and exits the way the command did
 //     signal monitor  detects signals that the command has already received
-//     checker         runs the readiness check, if there is one
-//     guard           holds the name
-//       the command   runs in the process group of registryctl
-//         its children
+//     warden          kills what is left when the guard has ended
+//       checker       runs the readiness check, if there is one
+//       guard         holds the name
+//         the command runs in the process group of registryctl
+//           its children
 //
 // The guard is a separate process because registryctl can be killed at any
 // time. Its keep-alives would then stop, and the command's processes would keep
 // running while the next holder starts. Instead, the guard notices the kill,
 // ends all of the command's processes, waits for them, and only then releases
-// the name. If the guard is killed too, only the lease limits how long the name
-// is held.
+// the name. It does the same if the warden or the checker is killed. If the
+// guard itself is killed, the warden ends the processes (warden.h).
 #ifndef RAREGISTRY_TOOLS_CTL_GUARD_GUARD_H_
 #define RAREGISTRY_TOOLS_CTL_GUARD_GUARD_H_
 
@@ -68,10 +69,11 @@ struct GuardedCommand {
   std::function<std::optional<registry::RegistryKind>()> before;
 };
 
-// The code of the guard process. `parent` becomes readable when registryctl has
-// exited, and `news` takes the reports. `checker` is null without a check.
-void RunGuard(const GuardedCommand& command, const Origin& origin, int parent,
-              int news, Checker* checker);
+// The code of the guard process. `parent` is a pipe from registryctl, which
+// writes a byte to it when it has received the result. `news` takes the
+// reports. `checker` is null without a check.
+void RunGuard(const GuardedCommand& command, const Origin& origin, pid_t warden,
+              int parent, int news, Checker* checker);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -1,4 +1,4 @@
-// The reports that the guard process sends to registryctl through a pipe.
+// The reports that the guard and the warden send to registryctl through a pipe.
 #ifndef RAREGISTRY_TOOLS_CTL_GUARD_GUARD_REPORT_H_
 #define RAREGISTRY_TOOLS_CTL_GUARD_GUARD_REPORT_H_
 
@@ -20,6 +20,9 @@ inline constexpr raft::Duration kDrainWait = raft::Millis(1'000);
 // Unlike SIGTERM, no service manager sends it.
 inline int DrainSignal() { return SIGRTMAX - 1; }
 
+inline constexpr char kGuardKilled[] =
+    "the helper process that held the name was killed";
+
 struct GuardReport {
   enum class Kind : uint8_t {
     kSays,             // text, for people
@@ -32,13 +35,14 @@ struct GuardReport {
   static constexpr int32_t kAsCommand = -1;
 
   Kind kind = Kind::kSays;
+  pid_t sender = 0;
   int32_t number = 0;
   std::array<char, 1000> text = {};
 };
 
 inline void Tell(int to, GuardReport::Kind kind, int number,
                  std::string_view text = {}) {
-  GuardReport news{.kind = kind, .number = number};
+  GuardReport news{.kind = kind, .sender = getpid(), .number = number};
   text = text.substr(0, news.text.size() - 1);
   std::ranges::copy(text, news.text.begin());
   // A write this small is atomic. Errors are ignored: the reader may be gone.

@@ -9,43 +9,19 @@
 #include <array>
 #include <cerrno>
 #include <cstdint>
-#include <cstring>
-#include <fstream>
-#include <sstream>
-#include <string>
 #include <utility>
+
+#include "tools/ctl/guard/helper_process.h"
 
 namespace raregistry::tools::registryctl {
 namespace {
 
-constexpr char kName[] = "signal-witness";
 constexpr uint8_t kReady = 0;  // no signal has this number
 
-// `killall registryctl` and `pkill -f "lock job"` are not for it: it would take
-// them for signals to the whole group, and the command would never be told.
-void TakeAnotherName() {
-  prctl(PR_SET_NAME, kName);
-  std::ifstream file("/proc/self/stat");
-  std::string stat;
-  std::getline(file, stat);
-  const size_t name_end = stat.rfind(')');
-  if (name_end == std::string::npos) return;
-  // proc(5): the state is the third field, and the 48th and the 49th tell where
-  // the command line is.
-  std::istringstream fields(stat.substr(name_end + 2));
-  std::string skipped;
-  for (int field = 3; field < 48; ++field) fields >> skipped;
-  uintptr_t begin = 0;
-  uintptr_t end = 0;
-  if (!(fields >> begin >> end) || end <= begin + sizeof(kName)) return;
-  // NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel tells it as a number.
-  auto* line = reinterpret_cast<char*>(begin);
-  std::memset(line, 0, end - begin);
-  std::memcpy(line, kName, sizeof(kName));
-}
-
 [[noreturn]] void Listen(const sigset_t& signals, int heard) {
-  TakeAnotherName();
+  // `killall registryctl` is not for this process: its signal would count as
+  // one to the whole group, and the command would never be told.
+  TakeAnotherName("signal-witness", OwnCommandLine());
   if (write(heard, &kReady, 1) != 1) _exit(0);
   while (true) {
     const int number = sigwaitinfo(&signals, nullptr);
