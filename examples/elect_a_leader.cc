@@ -1,9 +1,27 @@
 // Leader election: one copy of this program leads, and the other copies wait.
-// When the leader exits or is killed, the next copy takes over.
+// When the leader is killed or cut off, the next copy takes over.
 #include <raregistry/client.h>
 
 #include <chrono>
+#include <condition_variable>
 #include <iostream>
+#include <mutex>
+#include <stop_token>
+
+namespace {
+
+// Works once a minute. The loss of the lock interrupts the pause.
+void Lead(const std::stop_token& lost) {
+  std::mutex mutex;
+  std::unique_lock guard(mutex);
+  std::condition_variable_any pause;
+  while (!lost.stop_requested()) {
+    std::cout << "works" << std::endl;
+    pause.wait_for(guard, lost, std::chrono::minutes(1), [] { return false; });
+  }
+}
+
+}  // namespace
 
 int main() {
   // With this lease, a killed leader is replaced after about a second.
@@ -16,8 +34,7 @@ int main() {
       return 1;
     }
     std::cout << "leads" << std::endl;
-    // Check the lock before each unit of work (here, a character of input).
-    while (leads && std::cin.get() != EOF) std::cout << "works" << std::endl;
-    if (leads) return 0;
+    Lead(leads.stop_token());  // returns when the lock is lost
+    std::cout << "no longer leads" << std::endl;
   }
 }

@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 
 #include <string>
-#include <utility>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -107,25 +106,43 @@ struct Copy {
   FILE* input;
 };
 
-TEST(ExamplesTest, ElectALeaderAndLockAJob) {
+TEST(ExamplesTest, ALeaderLearnsOfItsLossWithoutTheCluster) {
+  ServerForTests server;
+  setenv("RAREGISTRY_ENDPOINTS", server.endpoint().c_str(), 1);
+  constexpr char kCommand[] = "echo $$; exec examples/elect_a_leader";
+  FILE* first = popen(kCommand, "r");
+  const pid_t first_process = std::stoi(LineOf(first));
+  EXPECT_EQ(LineOf(first), "leads");
+  EXPECT_EQ(LineOf(first), "works");
+  server.Stop();
+  EXPECT_EQ(LineOf(first), "no longer leads");
+  server.Start();
+  EXPECT_EQ(LineOf(first), "leads");
+  FILE* second = popen(kCommand, "r");
+  const pid_t second_process = std::stoi(LineOf(second));
+  kill(first_process, SIGKILL);
+  EXPECT_EQ(LineOf(second), "leads");
+  kill(second_process, SIGKILL);
+  pclose(first);
+  pclose(second);
+}
+
+TEST(ExamplesTest, LockAJob) {
   const ServerForTests server;
   setenv("RAREGISTRY_ENDPOINTS", server.endpoint().c_str(), 1);
   const std::string directory = testing::TempDir();
   ASSERT_EQ(mkfifo((directory + "/first").c_str(), 0600), 0);
   ASSERT_EQ(mkfifo((directory + "/second").c_str(), 0600), 0);
-  for (const auto& [program, begins] :
-       {std::pair("examples/elect_a_leader", "leads"),
-        std::pair("examples/lock_a_job", "writes the report under token ")}) {
-    const Copy first(program, directory + "/first");
-    EXPECT_THAT(LineOf(first.output), testing::StartsWith(begins));
-    const Copy second(program, directory + "/second");
-    fclose(first.input);
-    EXPECT_EQ(LineOf(first.output), "") << "it has ended";
-    EXPECT_THAT(LineOf(second.output), testing::StartsWith(begins));
-    fclose(second.input);
-    EXPECT_EQ(pclose(first.output), 0);
-    EXPECT_EQ(pclose(second.output), 0);
-  }
+  const auto writes = testing::StartsWith("writes the report under token ");
+  const Copy first("examples/lock_a_job", directory + "/first");
+  EXPECT_THAT(LineOf(first.output), writes);
+  const Copy second("examples/lock_a_job", directory + "/second");
+  fclose(first.input);
+  EXPECT_EQ(LineOf(first.output), "") << "it has ended";
+  EXPECT_THAT(LineOf(second.output), writes);
+  fclose(second.input);
+  EXPECT_EQ(pclose(first.output), 0);
+  EXPECT_EQ(pclose(second.output), 0);
 }
 
 TEST(ExamplesTest, WorkerPool) {

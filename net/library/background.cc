@@ -95,10 +95,11 @@ void Background::Run() {
   while (true) {
     HandOver();
     SeeTrouble();
-    SeeLeaseEnd();
+    for (Session& session : sessions_) SeeLeaseEnd(&session);
     if (link_.ended()) break;
     queue_->BeginSlice();
-    loop_.Turn(std::min(lease_ends_, alarms_.NextDeadline()));
+    loop_.Turn(std::min(
+        {sessions_[0].ends, sessions_[1].ends, alarms_.NextDeadline()}));
     if (!alarms_.empty()) alarms_.RunDue(net::Now());
   }
   queue_->Close();
@@ -188,6 +189,13 @@ void Background::Release(HeldId held) {
   EndServer(held, registry::StopCause::kReleased);
 }
 
+void Background::GiveUpLock(HeldId held, const Answer& why,
+                            Alarms::Key release) {
+  if (held_.erase(held) == 0) return;  // It has been released, or reported.
+  report_(why);
+  alarms_.Add(release, [this, held] { Release(held); });
+}
+
 void Background::EndServer(HeldId held, registry::StopCause cause) {
   const auto found = servers_.find(held);
   if (found == servers_.end()) return;
@@ -212,7 +220,6 @@ HostedServer* Background::FindServer(HeldId held) const {
 // A server that has ended but not stopped still needs to know its lease.
 void Background::TellServers(registry::SessionId session,
                              raft::Time valid_until) {
-  lease_ends_ = valid_until;
   for (const auto& [held, server] : servers_) {
     server->SeeSession(session, valid_until);
   }
@@ -221,11 +228,21 @@ void Background::TellServers(registry::SessionId session,
   }
 }
 
+Background::Session& Background::SessionOf(const HeldState& state) {
+  return sessions_[state.use() == HeldFor::kFinding ? 0 : 1];
+}
+
 // A disconnected program receives nothing, so only its own clock can detect
 // that the lease has expired.
-void Background::SeeLeaseEnd() {
-  if (lease_ends_ == raft::Time::Never() || net::Now() < lease_ends_) return;
-  lease_ends_ = raft::Time::Never();
+void Background::SeeLeaseEnd(Session* session) {
+  if (session->ends == raft::Time::Never() || net::Now() < session->ends) {
+    return;
+  }
+  session->ends = raft::Time::Never();
+  for (const auto& [held, state] : held_) {
+    if (&SessionOf(*state) == session) state->LeaseEnded();
+  }
+  if (session != &sessions_[1]) return;
   for (const auto& [held, server] : servers_) server->WakeForWork();
 }
 
@@ -234,10 +251,14 @@ void Background::On(const registry::SessionSeen& seen) {
   const bool same = seen.session == session.id;
   if (!same) {
     if (session.clock != nullptr) session.clock->store(0);
-    session = {seen.session, std::make_shared<SessionClock>(0)};
+    session = {seen.session, std::make_shared<SessionClock>(0), raft::Time()};
   }
   session.clock->store(seen.valid_until.micros());
   if (seen.of_locks) TellServers(seen.session, seen.valid_until);
+  // Until the store, the program could see the previous lease expire. It must
+  // then get the event, although the lease has been renewed.
+  SeeLeaseEnd(&session);
+  session.ends = seen.valid_until;
   std::erase_if(awaiting_lease_, [this](auto& state) {
     if (state->EndWaits()) return false;
     awaiting_lease_index_.erase(state.get());
@@ -255,8 +276,7 @@ void Background::On(const registry::NameHeld& held) {
   net::TellSimulation(SimulationEvent::kNameHeld, held.held.value());
   const auto found = held_.find(held.held);
   if (found == held_.end()) return;
-  const auto& clock =
-      sessions_[found->second->use() == HeldFor::kFinding ? 0 : 1].clock;
+  const auto& clock = SessionOf(*found->second).clock;
   found->second->Won(clock, held.token.value());
   const auto server = servers_.find(held.held);
   if (server == servers_.end()) return;
@@ -496,6 +516,8 @@ void Background::EndWaits() {
       ended_watchers_.push_back(watching.watcher);
     }
   }
+  // Close waits for the callbacks, and a callback may wait for a stop token.
+  for (const auto& [held, state] : held_) state->ClientEnds();
   link_.Do(registry::EndWaits{});
   while (!servers_.empty()) {
     EndServer(servers_.begin()->first, registry::StopCause::kProgramEnds);

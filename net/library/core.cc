@@ -301,17 +301,46 @@ std::shared_ptr<HeldState> Core::BeginHold(const NameText& name,
               held, /*blocks=*/false);
 }
 
+HeldState::Then Core::CallbackOfHeld(const char* what, const HeldState& state,
+                                     Each then) {
+  return [this, what, name = state.name(), of = state.callbacks(),
+          then = state.callbacks()->Track(std::move(then))](
+             const Answer& result) mutable {
+    RunCallback(what, name, std::exchange(then, nullptr), result, of.get());
+  };
+}
+
 void Core::WaitThen(const std::shared_ptr<HeldState>& state, uint64_t wait,
                     Each then) {
   const bool waits = state->WaitThen(
-      wait, [this, name = state->name(), of = state->callbacks(),
-             then = state->callbacks()->Track(std::move(then))](
-                const Answer& result) mutable {
-        RunCallback("WaitThen", name, std::exchange(then, nullptr), result,
-                    of.get());
-      });
+      wait, CallbackOfHeld("WaitThen", *state, std::move(then)));
   if (!waits || state->token() == 0) return;
   Post([state](Background* background) { background->AwaitLease(state); });
+}
+
+// Background::EndWaits does not see a name that is requested during Close.
+void Core::LostThen(const std::shared_ptr<HeldState>& state, uint64_t wait,
+                    Each then) {
+  if (closing_) state->ClientEnds();
+  state->LostThen(wait, CallbackOfHeld("LostThen", *state, std::move(then)));
+}
+
+std::shared_ptr<void> Core::ShareLossWait(HeldState& state, Each then,
+                                          std::shared_ptr<void> context) {
+  if (closing_) state.ClientEnds();
+  return state.ShareLossWait(
+      NewWaitId(), CallbackOfHeld("stop_token", state, std::move(then)),
+      std::move(context));
+}
+
+// The leader ends a silent session an eighth of a lease after its lease, and
+// the release waits as long. If only the responses are lost, an immediate
+// release could start the next holder before this program has heard of its
+// loss.
+void Core::GiveUpLock(HeldId held, const Answer& why) {
+  const Alarms::Key release(net::Now() + raft::Millis(settings_.lease_ms / 8),
+                            NewWaitId());
+  Post([=](Background* thread) { thread->GiveUpLock(held, why, release); });
 }
 
 std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
@@ -334,6 +363,9 @@ std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
   hold.registry = name.registry;
   hold.kind = KindOf(name);
   hold.key = name.key;
+  if (hold.lock) {
+    state->GiveUpThrough(std::bind_front(&Core::GiveUpLock, this, *held));
+  }
   if (!Post([hold = std::move(hold), state](Background* background) mutable {
         background->Hold(std::move(hold), state);
       })) {

@@ -68,6 +68,10 @@ class Core {
   uint64_t NewWaitId() { return ++last_wait_; }
   void WaitThen(const std::shared_ptr<HeldState>& state, uint64_t wait,
                 Each then);
+  void LostThen(const std::shared_ptr<HeldState>& state, uint64_t wait,
+                Each then);
+  std::shared_ptr<void> ShareLossWait(HeldState& state, Each then,
+                                      std::shared_ptr<void> context);
   // With `waits`, the server waits in the background until the name is free.
   std::shared_ptr<HeldState> Start(const NameText& name, bool waits,
                                    ServerPlan plan, registry::HeldId* held);
@@ -192,6 +196,10 @@ class Core {
   std::shared_ptr<HeldState> Hold(std::shared_ptr<HeldState> state,
                                   registry::HoldName hold,
                                   registry::HeldId* held, bool blocks = true);
+  // Makes `then` a callback of the Held, which runs on the pool.
+  HeldState::Then CallbackOfHeld(const char* what, const HeldState& state,
+                                 Each then);
+  void GiveUpLock(registry::HeldId held, const Answer& why);
   raft::Time Deadline() const;
   // In an actor's handler, the default is limited by its caller's deadline.
   raft::Time DeadlineOfWait(int64_t timeout_ms) const;

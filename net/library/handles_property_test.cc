@@ -19,6 +19,7 @@
 #include <mutex>
 #include <optional>
 #include <random>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <utility>
@@ -43,12 +44,14 @@ struct HandleOwner {
         host.CancelAndWait() && (!view || view->CancelAndWait())) {
       activity->forbidden = true;
       EXPECT_EQ(activity->running, 0);
+      EXPECT_FALSE(token.stop_possible() && !token.stop_requested());
     }
   }
 
   const std::shared_ptr<Activity> activity = std::make_shared<Activity>();
   Subscription<std::string> subscription;
   Held held;
+  std::stop_token token;  // of `held`, or empty
   ActorHost host;
   std::optional<View> view;
 };
@@ -131,7 +134,7 @@ class RandomProgram {
     if (kind < 3) return Replace(NewOwner());
     if (kind < 4) return Replace(nullptr);
     if (kind < 5) return AnyOwner()->CancelAndWait();
-    if (kind < 10) return Start(Draw(6), Key(), Draw(8) == 0);
+    if (kind < 10) return Start(Draw(7), Key(), Draw(8) == 0);
     if (kind < 11) return asio::post(loop_, [this] { StartOnLoop(); });
     names_.Monitor({.key = Key(), .token = AnyOwner()->held.token() + Draw(2)},
                    [this, count = NewCount(&monitors_)](const Change&) {
@@ -174,6 +177,8 @@ class RandomProgram {
         owner->held =
             Draw(2) == 0 ? names_.BeginLock(Key()) : names_.BeginHold(Key());
         owner->held.WaitThen(Once(run));
+        if (Draw(2) == 0) owner->held.LostThen(Once(run));
+        if (Draw(2) == 0) owner->token = owner->held.stop_token();
         break;
       case 5:
         owner->held = names_.Standby(
@@ -210,9 +215,10 @@ class RandomProgram {
     if (kind == 3) names_.LookupThen(key, WithResult(then));
     if (kind == 4) AnyOwner()->subscription.NextThen(WithResult(then));
     if (kind == 5) AnyOwner()->held.WaitThen(then);
+    if (kind == 6) AnyOwner()->held.LostThen(then);
   }
 
-  // Starts three Asio operations, and cancels three of the latest six.
+  // Starts four Asio operations, and cancels three of the latest six.
   void StartOnLoop() {
     const auto token = [this](auto handler) {
       return asio::bind_cancellation_slot(
@@ -230,6 +236,7 @@ class RandomProgram {
     AsyncNextWithin(timeout, owner->subscription,
                     token(Receiver(WithResult(Once(then)))));
     AsyncWaitWithin(timeout, owner->held, token(Once(then)));
+    AsyncLostWithin(timeout, owner->held, token(Once(then)));
     AsyncCallWithin(timeout, actors_, Key(), "add", "z",
                     token(Receiver(WithResult(Once(then)))));
     for (int i = 0; i < 3; ++i) {

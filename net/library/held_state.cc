@@ -15,6 +15,10 @@ void HeldState::Won(std::shared_ptr<const SessionClock> session,
   token_ = token;
   queued_ = false;
   decided_.notify_all();
+  // The program may have been paused since the name was confirmed.
+  if (!loss_waits_.empty() && IsLostUnderLock()) {
+    return AnnounceLoss(std::move(lock));
+  }
   lock.unlock();
   EndWaits();
 }
@@ -31,8 +35,7 @@ void HeldState::Over(Answer why) {
   }
   if (!over_.has_value()) over_ = std::move(why);
   decided_.notify_all();
-  lock.unlock();
-  EndWaits();
+  AnnounceLoss(std::move(lock));
 }
 
 bool HeldState::WaitThen(uint64_t wait, Then then) {
@@ -42,9 +45,56 @@ bool HeldState::WaitThen(uint64_t wait, Then then) {
   return EndWaits();
 }
 
+void HeldState::LostThen(uint64_t wait, Then then) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  loss_waits_.emplace(wait, std::move(then));
+  if (IsLostUnderLock()) AnnounceLoss(std::move(lock));
+}
+
+std::shared_ptr<void> HeldState::ShareLossWait(uint64_t wait, Then then,
+                                               std::shared_ptr<void> context) {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (shared_context_ == nullptr) {
+    shared_context_ = std::move(context);
+    loss_waits_.emplace(wait, std::move(then));
+  }
+  if (!IsLostUnderLock()) return shared_context_;
+  AnnounceLoss(std::move(lock));
+  return nullptr;
+}
+
+void HeldState::LeaseEnded() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  if (token_ != 0 && !loss_waits_.empty()) AnnounceLoss(std::move(lock));
+}
+
+void HeldState::ClientEnds() {
+  std::unique_lock<std::mutex> lock(mutex_);
+  client_ends_ = true;
+  if (!loss_waits_.empty()) AnnounceLoss(std::move(lock));
+}
+
+// A lock is over before the program hears of its loss. Otherwise the leader
+// would stop its work, a late keep-alive would renew the lease, and the lock
+// would stay with a program that no longer leads.
+void HeldState::AnnounceLoss(std::unique_lock<std::mutex> lock) {
+  if (!over_.has_value() && client_ends_) over_ = TheClientHasEnded();
+  if (!over_.has_value() && use_ == HeldFor::kLocking) {
+    over_ = WhyLeaseEnded(name_, use_);
+    give_up_(*over_);
+  }
+  const Answer why = over_.has_value() ? *over_ : WhyLeaseEnded(name_, use_);
+  const auto waits = std::exchange(loss_waits_, {});
+  shared_context_ = nullptr;
+  lock.unlock();
+  for (const auto& [wait, then] : waits) then(why);
+  EndWaits();
+}
+
 void HeldState::EndWait(uint64_t wait, const Answer& why) {
   std::unique_lock<std::mutex> lock(mutex_);
-  const auto then = waits_.extract(wait);
+  const auto then =
+      (waits_.contains(wait) ? waits_ : loss_waits_).extract(wait);
   lock.unlock();
   if (!then.empty()) then.mapped()(why);
 }
@@ -72,7 +122,9 @@ void HeldState::Cancel() {
 }
 
 void HeldState::FailWaits(std::unique_lock<std::mutex> lock, const char* how) {
-  const auto waits = std::exchange(waits_, {});
+  auto waits = std::exchange(waits_, {});
+  waits.merge(loss_waits_);
+  shared_context_ = nullptr;
   lock.unlock();
   for (const auto& [wait, then] : waits) {
     then(Problem(
@@ -96,6 +148,11 @@ bool HeldState::IsHeld() const {
 bool HeldState::IsHeldUnderLock() const {
   return !over_.has_value() && session_ != nullptr &&
          net::Now() < raft::Time(session_->load());
+}
+
+bool HeldState::IsLostUnderLock() const {
+  return over_.has_value() || client_ends_ ||
+         (token_ != 0 && !IsHeldUnderLock());
 }
 
 Answer HeldState::Error(const std::string& trouble) const {

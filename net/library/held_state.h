@@ -48,9 +48,23 @@ class HeldState {
   void WaitUntilDecided();
   // Calls `then` once the name is held or lost. Returns whether it must wait.
   bool WaitThen(uint64_t wait, Then then);
+  // Calls `then` once the name is lost, permanently or not.
+  void LostThen(uint64_t wait, Then then);
+  // Like LostThen, unless such a wait is pending already. Returns the `context`
+  // of the pending wait, or null if the name is lost.
+  std::shared_ptr<void> ShareLossWait(uint64_t wait, Then then,
+                                      std::shared_ptr<void> context);
+  // For a lock: `give_up` is called if its expired lease ends a LostThen, which
+  // makes the loss permanent. Call this first.
+  void GiveUpThrough(Then give_up) { give_up_ = std::move(give_up); }
+  // The lease has expired or the session has ended. The lease may have been
+  // renewed since.
+  void LeaseEnded();
+  // From now on, a LostThen ends the name.
+  void ClientEnds();
   // Ends one wait with `why`, unless it has ended already.
   void EndWait(uint64_t wait, const Answer& why);
-  // Ends those waits if they are over. Returns whether one remains.
+  // Ends the waits of WaitThen if they are over. Returns whether one remains.
   bool EndWaits();
   void CancelWaits();
   // Like CancelWaits, for a Held that still exists. Later waits get kNotFound.
@@ -63,6 +77,9 @@ class HeldState {
 
  private:
   bool IsHeldUnderLock() const;
+  bool IsLostUnderLock() const;
+  // Ends the waits of LostThen, and those of WaitThen that are over.
+  void AnnounceLoss(std::unique_lock<std::mutex> lock);
   void FailWaits(std::unique_lock<std::mutex> lock, const char* how);
 
   const NameText name_;
@@ -75,7 +92,11 @@ class HeldState {
   bool queued_ = false;  // queued again since it held the name
   std::optional<Answer> over_;
   std::map<uint64_t, Then> waits_;
+  std::map<uint64_t, Then> loss_waits_;
+  std::shared_ptr<void> shared_context_;  // of one of loss_waits_
+  bool client_ends_ = false;
   Then report_failure_;
+  Then give_up_;
 };
 
 // The states of a client's existing Held objects in unique registries.

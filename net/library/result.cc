@@ -421,6 +421,17 @@ Answer WhyWaiting(const NameText& name, HeldFor use, bool was_held,
           "the name again as soon as possible.");
 }
 
+Answer WhyLeaseEnded(const NameText& name, HeldFor use) {
+  return Problem(
+      Code::kUnavailable,
+      Told(name) +
+          " is lost: the lease expired because the cluster was unreachable or "
+          "this program was paused, or an operator closed the session." +
+          (use == HeldFor::kLocking
+               ? ""
+               : " The library tries to register the name again."));
+}
+
 Answer WhyStandbyWaits(const NameText& name, const registry::Failure& refusal) {
   Answer answer = WhyFailed(name, Told(name) + " is not held", refusal);
   answer.code = Code::kWaiting;

@@ -98,6 +98,8 @@ Answer RunsElsewhere(const NameText& name, const registry::Registration& holder,
                      const std::string& host);
 Answer WhyWaiting(const NameText& name, HeldFor use, bool was_held,
                   const std::string& trouble);
+// What LostThen receives when the lease has expired or the session has ended.
+Answer WhyLeaseEnded(const NameText& name, HeldFor use);
 // The cluster has refused to open the session of a standby server.
 Answer WhyStandbyWaits(const NameText& name, const registry::Failure& refusal);
 

@@ -81,6 +81,21 @@ uint64_t StartWait(const Handle& handle, int64_t timeout, Then then,
   return wait;
 }
 
+bool CanWait(const Held* held) {
+  return held != nullptr && held->core != nullptr &&
+         !held->core->InForkedChild();
+}
+
+uint64_t StartWaitOfHeld(const Held* held, int64_t timeout, Core::Each then,
+                         decltype(&Core::WaitThen) start) {
+  if (CanWait(held)) {
+    return StartWait(*held, timeout, std::move(then), std::mem_fn(start));
+  }
+  const std::unique_ptr<const Answer> why(ErrorOf(held));
+  CompleteUnusable(then, *why);
+  return 0;
+}
+
 }  // namespace
 
 bool IsClientClosed(const Registry* registry) noexcept {
@@ -108,15 +123,25 @@ void WaitThen(const Held* held, void (*then)(void*, const Answer*),
 uint64_t WaitThenFor(const Held* held, int64_t timeout,
                      void (*then)(void*, const Answer*),
                      std::shared_ptr<void> context) noexcept {
-  Core::Each each = EachOf(then, std::move(context));
-  if (held != nullptr && held->core != nullptr &&
-      !held->core->InForkedChild()) {
-    return StartWait(*held, timeout, std::move(each),
-                     std::mem_fn(&Core::WaitThen));
-  }
-  const std::unique_ptr<const Answer> why(ErrorOf(held));
-  CompleteUnusable(each, *why);
-  return 0;
+  return StartWaitOfHeld(held, timeout, EachOf(then, std::move(context)),
+                         &Core::WaitThen);
+}
+
+uint64_t LostThenFor(const Held* held, int64_t timeout,
+                     void (*then)(void*, const Answer*),
+                     std::shared_ptr<void> context) noexcept {
+  return StartWaitOfHeld(held, timeout, EachOf(then, std::move(context)),
+                         &Core::LostThen);
+}
+
+std::shared_ptr<void> ShareLossWait(const Held* held,
+                                    void (*then)(void*, const Answer*),
+                                    std::shared_ptr<void> context) noexcept {
+  if (!CanWait(held)) return nullptr;
+  const Held copy = *held;  // A callback may destroy it.
+  Core::Each each = EachOf(then, context);
+  return copy.core->ShareLossWait(*copy.state, std::move(each),
+                                  std::move(context));
 }
 
 void CancelWait(const Held* held, uint64_t wait) noexcept {

@@ -208,6 +208,26 @@ template <typename Token = Await>
 void AsyncWaitWithin(Timeout timeout, const Held&& held,
                      Token&& token = {}) = delete;
 
+// Held::LostThen. Only a timeout or a cancellation gives kWaiting, and neither
+// affects the name. An empty Timeout means no limit.
+template <typename Token = Await>
+auto AsyncLostWithin(Timeout timeout, const Held& held, Token&& token = {}) {
+  return internal::Async<Error>(
+      [timeout, &held](auto then) {
+        return internal::AsyncStart::Lost(held, timeout, std::move(then));
+      },
+      Code::kWaiting, std::forward<Token>(token));
+}
+template <typename Token = Await>
+auto AsyncLost(const Held& held, Token&& token = {}) {
+  return AsyncLostWithin({}, held, std::forward<Token>(token));
+}
+template <typename Token = Await>
+void AsyncLost(const Held&& held, Token&& token = {}) = delete;
+template <typename Token = Await>
+void AsyncLostWithin(Timeout timeout, const Held&& held,
+                     Token&& token = {}) = delete;
+
 }  // namespace async2
 }  // namespace v1
 }  // namespace raregistry

@@ -91,6 +91,13 @@ struct AsyncStart {
                           std::make_shared<ErrorThen>(std::move(then))));
   }
 
+  static Canceler Lost(const v1::Held& held, Timeout timeout, ErrorThen then) {
+    const std::weak_ptr weak = held.held_;
+    return CancelerOf(
+        weak, LostThenFor(held.held_.get(), Milliseconds(timeout), &TellError,
+                          std::make_shared<ErrorThen>(std::move(then))));
+  }
+
   template <typename Request>
   static void Send(const Actors& actors, std::string_view key,
                    std::string_view method, const Request& request,

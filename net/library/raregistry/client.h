@@ -71,6 +71,7 @@
 #include <iosfwd>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -120,7 +121,7 @@ class [[nodiscard]] Held {
   explicit operator bool() const&& = delete;
   // The code is kOk while the name is held, and kWaiting while the library is
   // trying to register it. Any other code means that the name is lost
-  // permanently and that nothing stays registered.
+  // permanently, and that the library releases whatever is still registered.
   Error error() const&;
   // Deleted, because a temporary Held would release the name immediately.
   Error error() const&& = delete;
@@ -129,6 +130,23 @@ class [[nodiscard]] Held {
   // kUnavailable.
   void WaitThen(std::function<void(Error)> then) const&;
   void WaitThen(std::function<void(Error)> then) const&& = delete;
+  // Calls `then` once, with the reason, when this object turns from true to
+  // false, or immediately if it has done so and is still false. That needs no
+  // cluster, and precedes the next holder, with the exceptions of operator
+  // bool. `then` is also called if the name can never be acquired, if this
+  // program releases it, and when ~Client begins. The code is never kOk or
+  // kWaiting; error() says whether the library registers the name again.
+  //
+  // A lock whose loss has been announced in this way never becomes true again.
+  // If its session survives, the library releases the lock an eighth of a lease
+  // later, which leaves the program time to stop its work.
+  void LostThen(std::function<void(Error)> then) const&;
+  void LostThen(std::function<void(Error)> then) const&& = delete;
+  // Returns a token that is stopped when LostThen would call its function, with
+  // the same effect on a lock. A std::stop_callback runs as that function does.
+  // A stopped token stays stopped, so get another once the name is held again.
+  std::stop_token stop_token() const&;
+  std::stop_token stop_token() const&& = delete;
   // Returns the fencing token of the latest registration, or 0 before the first
   // registration.
   uint64_t token() const;
@@ -236,9 +254,9 @@ class UniqueRegistry {
   Held Hold(std::string_view key, Value value = {}) const;
   // Acquires the name as a lock. Unlike Hold, it waits until the name is
   // available, even through outages. Programs get the lock in the order of
-  // their requests. A lost lock is never acquired again automatically. The lock
-  // of a killed program is released when the lease expires, or after
-  // Options::grace.
+  // their requests. A lost lock is never acquired again automatically; see
+  // Held::LostThen. The lock of a killed program is released when the lease
+  // expires, or after Options::grace.
   Held Lock(std::string_view key, Value value = {}, Timeout timeout = {}) const;
   // Deleted, because 5000 would be the value, not the timeout.
   Held Lock(std::string_view key, internal::Number auto) = delete;
@@ -537,9 +555,9 @@ class Client {
   explicit Client(Options options = {});
   Client(const Client&) = delete;
   Client& operator=(const Client&) = delete;
-  // Interrupts every Lock, Wait and Next, waits for running callbacks, and then
-  // releases all names immediately. It waits for the cluster for at most
-  // Options::timeout.
+  // Interrupts every Lock, Wait and Next, announces the loss of all names,
+  // waits for running callbacks, and then releases the names immediately. It
+  // waits for the cluster for at most Options::timeout.
   ~Client() = default;
   // These functions do not wait for the cluster. A registry is created when its
   // first name is registered. A cluster has room for 1,024 registries, so use

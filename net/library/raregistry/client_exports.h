@@ -103,6 +103,15 @@ void Update(Held* held, Data value) noexcept;
 uint64_t WaitThenFor(const Held* held, int64_t timeout,
                      void (*then)(void*, const Answer*),
                      std::shared_ptr<void> context) noexcept;
+// Like WaitThenFor, but waits for the loss of the name.
+uint64_t LostThenFor(const Held* held, int64_t timeout,
+                     void (*then)(void*, const Answer*),
+                     std::shared_ptr<void> context) noexcept;
+// Like LostThenFor, but all calls before a loss share the wait of the first.
+// Returns the context of that wait, or nullptr if the name is lost already.
+std::shared_ptr<void> ShareLossWait(const Held* held,
+                                    void (*then)(void*, const Answer*),
+                                    std::shared_ptr<void> context) noexcept;
 // Gives `then` kWaiting, if it still waits.
 void CancelWait(const Held* held, uint64_t wait) noexcept;
 

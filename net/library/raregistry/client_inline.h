@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -62,6 +63,24 @@ inline void Held::WaitThen(std::function<void(Error)> then) const& {
   if (!then) return;
   internal::WaitThen(held_.get(), &internal::TellError,
                      std::make_shared<internal::ErrorThen>(std::move(then)));
+}
+inline void Held::LostThen(std::function<void(Error)> then) const& {
+  if (!then) return;
+  internal::LostThenFor(held_.get(), INT64_MAX, &internal::TellError,
+                        std::make_shared<internal::ErrorThen>(std::move(then)));
+}
+// Only the program's code touches the source, because the implementation of
+// std::stop_source differs between releases of g++.
+inline std::stop_token Held::stop_token() const& {
+  const auto stop = [](void* source, const internal::Answer*) {
+    static_cast<std::stop_source*>(source)->request_stop();
+  };
+  const auto fresh = std::make_shared<std::stop_source>();
+  if (const auto shared = internal::ShareLossWait(held_.get(), +stop, fresh)) {
+    return static_cast<std::stop_source*>(shared.get())->get_token();
+  }
+  fresh->request_stop();
+  return fresh->get_token();
 }
 inline bool Held::CancelAndWait() {
   return internal::CancelAndWait(held_.get());

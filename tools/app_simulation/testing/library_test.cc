@@ -4,11 +4,14 @@
 #include <raregistry/async.h>
 #include <raregistry/simulation.h>
 
+#include <condition_variable>
 #include <functional>
 #include <map>
+#include <mutex>
 #include <optional>
 #include <set>
 #include <stdexcept>
+#include <stop_token>
 #include <string>
 #include <thread>
 #include <vector>
@@ -128,6 +131,73 @@ TEST(LibraryTest, CallbacksAndHooksFinishBeforeTheClientEnds) {
       });
   std::cout << report << "digest " << report.digest << "\n";
   EXPECT_TRUE(report);
+}
+
+void WaitForStop(const std::stop_token& token) {
+  std::mutex mutex;
+  std::unique_lock guard(mutex);
+  std::condition_variable_any().wait(guard, token, [] { return false; });
+}
+
+// It keeps each lost lock, so only the library can release that lock.
+void RunCandidate(World& world, int* leaders) {
+  std::vector<Held> locks;
+  Client cluster({.lease = seconds(1), .report = [](const Error&) {}});
+  while (true) {
+    const Held& lock = locks.emplace_back(cluster.Unique("roles").Lock("lead"));
+    if (!lock) {
+      locks.pop_back();
+      continue;
+    }
+    std::stop_source called;
+    lock.LostThen([called](const Error&) mutable { called.request_stop(); });
+    EXPECT_EQ(++*leaders, 1);
+    WaitForStop(world.Random(2) == 0 ? lock.stop_token() : called.get_token());
+    for (const Held& lost : locks) {
+      EXPECT_FALSE(lost);
+    }
+    sleep_for(milliseconds(50));  // The work takes a moment to stop.
+    --*leaders;
+  }
+}
+
+TEST(LibraryTest, TheLossOfALockPrecedesItsNextHolder) {
+  const Faults partitions{.kills = false, .stops = false, .freezes = false};
+  const Report report = Explore(
+      {.seeds = 10, .faults = partitions, .harsh = true}, [](World& world) {
+        int leaders = 0;
+        for (const char* name : {"a", "b", "c"}) {
+          world.Start(name, [&] { RunCandidate(world, &leaders); });
+        }
+        world.RunWithFaults(seconds(10));
+        while (leaders == 0) {
+          sleep_for(milliseconds(100));
+        }
+      });
+  std::cout << report;
+  EXPECT_TRUE(report);
+}
+
+// The node restarts the lease, so the session survives the outage.
+TEST(LibraryTest, OnlyAnAnnouncedLossOfALockIsFinal) {
+  const Report report = Explore({.nodes = 1, .seeds = 5}, [](World& world) {
+    Client cluster({.lease = seconds(8), .report = [](const Error&) {}});
+    const UniqueRegistry locks = cluster.Unique("locks");
+    const Held polled = locks.Lock("polled");
+    const Held early = locks.Lock("early");
+    const Held late = locks.Lock("late");
+    const std::stop_token token = early.stop_token();
+    world.Node(1).Kill();
+    WaitForStop(token);
+    EXPECT_FALSE(polled);
+    EXPECT_TRUE(late.stop_token().stop_requested());
+    world.Node(1).Restart();
+    sleep_for(seconds(5));
+    EXPECT_TRUE(polled) << polled.error();
+    EXPECT_FALSE(early || late);
+    EXPECT_EQ(*locks.Keys(), std::vector<string>{"polled"});
+  });
+  EXPECT_TRUE(report) << report;
 }
 
 // Without faults, only the interleaving of threads varies.
