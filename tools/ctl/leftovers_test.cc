@@ -119,11 +119,14 @@ TEST_F(LeftoversTest, AKilledWardenLeavesNoProcess) {
   ExpectNextHolderToBeAlone(job);
 }
 
-// As `timeout -s KILL` does it. The guard is stopped, so that it sees the end
-// of the command and of registryctl together.
+// As `timeout -s KILL` does it. The command dies first, and the stopped guard
+// sees that only when registryctl is dead too.
 TEST_F(LeftoversTest, AKilledProcessGroupLeavesNoProcess) {
   const Job job = StartJob(kRunJob);
   Kill(job.guard, SIGSTOP);
+  const pid_t command = StatOf(job.worker).parent;
+  Kill(command);
+  UntilEnded(command);
   kill(-job.registryctl->pid(), SIGKILL);
   job.registryctl->Wait();
   kill(job.guard, SIGCONT);
