@@ -129,6 +129,8 @@ class Held:
     A `with` block releases the name at its end. For a lock, entering the block raises
     LockTimeout or Lost unless the lock is held. Leaving the block raises Lost if the
     lock was lost and the program has not seen that, unless the block itself raised.
+    Another thread's `Client.close` counts as a loss. For any other name, entering the
+    block raises only if the object can never become true.
     """
 
     def __init__(self, core: HeldCore) -> None:

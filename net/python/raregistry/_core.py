@@ -13,7 +13,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Callable, Generic, Optional, TypeVar, Union, cast
 
 from raregistry import _arguments, _log, _operations, _records, _subscriptions
-from raregistry import _variables
+from raregistry import _threads, _variables
 from raregistry._answers import Invalid, Json, Lost, Member, Registration, Value
 from raregistry._answers import Error, Record, decode
 from raregistry._answers import to_member, to_registration
@@ -89,6 +89,7 @@ class ClientCore:
         identity: Parameters,
         max_host_crashes: Optional[int] = None,
     ) -> None:
+        _log.attach()
         for warning in _variables.new_warnings(os.environ):
             _log.warn(warning)
         self.actor_options: Parameters = {}
@@ -392,18 +393,21 @@ class HeldCore:
 
     def own(self, *owners: object) -> None:
         """Notes the thread, and then the task, that is expected to release the name."""
+        self._hold.outside_loop = _threads.running_loop() is None
         self._hold.owners = owners
 
     def enter_block(self, *owners: object) -> None:
         hold = self._hold
-        if self._released or (hold.is_lock and not self.valid()):
+        if (hold.is_lock and not self.valid()) or self._released or hold.ended:
             raise copy.copy(why_ended(hold))
         self.own(*owners)
+        hold.in_block = True
 
     def leave_block(self, error: object) -> None:
         """Follows the release. `error` is the exception that is under way, or None."""
         hold = self._hold
-        lost = self._lost or (hold.is_lock and hold.lost)
+        closed = hold.closed_by is not None and hold.closed_by is not _threads.caller()
+        lost = self._lost or (hold.is_lock and (hold.lost or closed))
         if lost and error is None and not self._noticed and not self.runner.forked:
             self._noticed = True
             raise Lost(

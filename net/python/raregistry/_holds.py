@@ -76,6 +76,9 @@ class Hold:
         self.patient = patient
         # The thread that is expected to release it, followed by the task, if any.
         self.owners: tuple[object, ...] = ()
+        self.in_block = False  # The owner has entered a `with` block.
+        self.outside_loop = False  # The owner took it while it ran no event loop.
+        self.closed_by: object = None  # the thread or task that closed the client
         self.token = 0  # 0: not granted yet, or taken away
         self.granted: Optional[Claim] = None
         self.claim: Optional[Claim] = None  # the latest one
@@ -375,7 +378,12 @@ class Holds:
             return
         if own.ended or own.lapsed(self._clock.now):
             return
-        if any(caller in own.owners for caller in hold.owners[-1:]):
+        # A thread of a pool may have acquired the name for somebody else.
+        if hold.wait != NEVER and not own.in_block:
+            return
+        # A thread cannot continue before an event loop that it runs has returned.
+        callers = hold.owners if own.outside_loop else hold.owners[-1:]
+        if any(caller in own.owners for caller in callers):
             claim = own.granted
             raise AlreadyRegistered(
                 f"{hold.key}: this thread or task already holds the name, and would"

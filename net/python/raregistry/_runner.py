@@ -45,6 +45,7 @@ class _Close:
     done: Done
     notify: bool
     crashed: bool
+    caller: object
 
 
 class Runner:
@@ -93,6 +94,8 @@ class Runner:
                 "this Client belongs to the parent process: create a new Client"
                 " after the fork"
             )
+        if not self.on_own_thread:
+            _log.attach()
         self._commands.append(call)
         # Finalization stops daemon threads wherever they are.
         if not sys.is_finalizing() and self._wake():
@@ -129,7 +132,8 @@ class Runner:
         # Daemon threads that are woken during the exit would only print tracebacks.
         try:
             crashed = at_exit and timeout >= _EXIT_WAIT and _exit.is_crashing()
-            self.start(_Close(timeout, lambda *_: done(), not at_exit, crashed))
+            caller = _threads.caller()
+            self.start(_Close(timeout, lambda *_: done(), not at_exit, crashed, caller))
         except Unavailable:  # there is no thread, and so nothing to close
             done()
 
@@ -236,6 +240,8 @@ class Runner:
         if isinstance(command, _Close):
             machine.scheduler.now = now()  # a lock may have been lost during a pause
             machine.sessions.crashed = command.crashed
+            for hold in machine.holds.live:
+                hold.closed_by = command.caller
             machine.close(command.timeout, command.done, command.notify)
         elif isinstance(command, Call):
             machine.sessions.keep_unused = not self._dropped

@@ -39,6 +39,18 @@ def thread_id() -> int:
     return int(native(_thread, "get_ident")())
 
 
+def running_loop() -> Any:
+    """Returns this thread's asyncio loop or None, without importing asyncio."""
+    get_loop = getattr(sys.modules.get("asyncio"), "_get_running_loop", None)
+    return None if get_loop is None else get_loop()
+
+
+def caller() -> object:
+    """Returns the current asyncio task, or else the current thread or greenlet."""
+    task = running_loop() and sys.modules["asyncio"].current_task()
+    return task or threading.current_thread()
+
+
 def patched_gevent() -> Any:
     """Returns the package `gevent` if it has patched the threads, and else None."""
     monkey = _gevent_monkey()

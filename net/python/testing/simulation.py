@@ -148,6 +148,7 @@ class Simulation:
         patient, began = again and choose((False, True)), self.world.now
         hold = Hold("r", "unique", key, "first", wait, again, patient)
         hold.owners = (object(),)  # each has its own thread
+        hold.in_block = True
 
         def done(_: None, error: Optional[Exception]) -> None:
             if self._requests.pop(hold, None) is None:

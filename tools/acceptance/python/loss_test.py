@@ -112,6 +112,65 @@ print(bool(second.lock("job")))
                 with self.assertRaises(raregistry.AlreadyRegistered):
                     names.lock("job", timeout=TIMEOUT)
 
+    def test_jobs_that_share_a_thread_of_a_pool_take_turns(self) -> None:
+        names = self.names()
+        with ThreadPoolExecutor(1) as worker:
+            first = worker.submit(names.lock, "job", timeout=TIMEOUT).result()
+            self.assertFalse(worker.submit(names.lock, "job", timeout=0.1).result())
+            second = worker.submit(names.lock, "job", timeout=TIMEOUT)
+            first.release()
+            self.assertTrue(second.result())
+
+    def test_a_lock_from_a_helper_task_belongs_to_the_task_that_enters_it(self) -> None:
+        async def run() -> None:
+            async with self.aio_client() as client:
+                names = client.unique(self.registry)
+                requests = (names.lock("job", timeout=1) for _ in "12")
+                self.assertEqual(sum(map(bool, await asyncio.gather(*requests))), 1)
+                async with await asyncio.wait_for(names.lock("other"), TIMEOUT):
+                    with self.assertRaisesRegex(raregistry.Error, "not reentrant"):
+                        await names.lock("other", timeout=TIMEOUT)
+
+        asyncio.run(run())
+
+    def test_a_task_does_not_wait_for_the_thread_that_runs_its_loop(self) -> None:
+        names = self.names()
+
+        async def lock() -> bool:
+            async with self.aio_client() as client:
+                request = client.unique(self.registry).locked("job")
+                return bool(await asyncio.wait_for(request, TIMEOUT))
+
+        async def take_turns() -> bool:
+            with names.locked("job"):
+                other_task = asyncio.create_task(lock())
+                await asyncio.to_thread(
+                    until, lambda: other_task.done() or self.queue("job")
+                )
+            return await other_task
+
+        with names.locked("job"):
+            with self.assertRaisesRegex(raregistry.Error, "not reentrant"):
+                asyncio.run(lock())
+        self.assertTrue(asyncio.run(take_turns()))
+
+    def test_leaving_reports_a_close_by_another_thread_or_task(self) -> None:
+        client = self.client()
+        with ThreadPoolExecutor(1) as worker, self.assertRaises(raregistry.Lost):
+            with client.unique(self.registry).locked("job"):
+                worker.submit(client.close).result()
+
+        async def run() -> None:
+            client = self.aio_client()
+            names = client.unique(self.registry)
+            with self.assertRaises(raregistry.Lost):
+                async with names.locked("job"):
+                    await asyncio.create_task(client.close())
+            async with names.locked("job"):
+                await client.close()
+
+        asyncio.run(run())
+
     def test_blocks_under_asyncio(self) -> None:
         async def run() -> None:
             async with self.aio_client() as client:
@@ -211,6 +270,8 @@ print(bool(second.lock("job")))
         held = self.names().begin_hold("web")
         self.assertRaises(raregistry.AlreadyRegistered, held.wait_held, TIMEOUT)
         self.assertTrue(held.wait_lost(0))
+        with self.assertRaises(raregistry.AlreadyRegistered), held:
+            self.fail("the block ran without the name")
         until(lambda: "could not be registered" in self.warnings())
 
     def test_a_close_ends_begin_hold(self) -> None:
@@ -237,12 +298,44 @@ with names.locked("job") as lock:
     blocking_sleep(1.25 * int(os.environ["LEASE"]))
     print(bool(lock), names.lookup("job").token == lock.token)
 class Finalizer:
-    def __del__(self, names=names):
+    def __del__(self, names=names, client=client):
+        client.close()
         print(names.count())
 finalizer = Finalizer()
 """
         printed = self.output(UNDER_GEVENT + source, LEASE=str(LEASE))
         self.assertEqual(printed, "True True\n0\n")
+
+    def test_a_greenlet_logs_the_warnings_once_through_fork_and_exit(self) -> None:
+        self.use_gevent()
+        self.names().hold("web")
+        source = """
+import gevent.event, logging
+hub, logs, may_finish = gevent.get_hub(), gevent.event.Event(), gevent.event.Event()
+class Handler(logging.Handler):
+    def handle(self, record):
+        logs.set()
+        may_finish.wait()
+        gevent.sleep(0.01)
+        if role == "parent" or "could not" not in record.getMessage():
+            print(role, record.getMessage().split()[0], gevent.get_hub() is hub)
+logging.getLogger("raregistry").addHandler(Handler())
+role = "parent"
+names.begin_hold("web")
+logs.wait(600)  # Without a timer, gevent would report a deadlock.
+raregistry._log.warn("queued")
+if child := os.fork():
+    os.waitpid(child, 0)
+else:
+    role = "child"
+    raregistry.Client()
+    raregistry._log.warn("own")
+may_finish.set()
+"""
+        source = UNDER_GEVENT + source
+        printed = self.output(source, LEASE="600", PYTHONWARNINGS="ignore")
+        expected = "child own True\nparent the True\nparent queued True\n"
+        self.assertEqual(printed, expected)
 
     def test_greenlets_take_turns_over_tls(self) -> None:
         self.use_gevent()
