@@ -393,7 +393,6 @@ class HeldCore:
 
     def own(self, *owners: object) -> None:
         """Notes the thread, and then the task, that is expected to release the name."""
-        self._hold.outside_loop = _threads.running_loop() is None
         self._hold.owners = owners
 
     def enter_block(self, *owners: object) -> None:
@@ -402,6 +401,7 @@ class HeldCore:
             raise copy.copy(why_ended(hold))
         self.own(*owners)
         hold.in_block = True
+        hold.outside_loop = _threads.running_loop() is None
 
     def leave_block(self, error: object) -> None:
         """Follows the release. `error` is the exception that is under way, or None."""

@@ -77,7 +77,7 @@ class Hold:
         # The thread that is expected to release it, followed by the task, if any.
         self.owners: tuple[object, ...] = ()
         self.in_block = False  # The owner has entered a `with` block.
-        self.outside_loop = False  # The owner took it while it ran no event loop.
+        self.outside_loop = False  # No event loop was running when it did.
         self.closed_by: object = None  # the thread or task that closed the client
         self.token = 0  # 0: not granted yet, or taken away
         self.granted: Optional[Claim] = None
@@ -381,7 +381,7 @@ class Holds:
         # A thread of a pool may have acquired the name for somebody else.
         if hold.wait != NEVER and not own.in_block:
             return
-        # A thread cannot continue before an event loop that it runs has returned.
+        # A block cannot end before an event loop that runs inside it has returned.
         callers = hold.owners if own.outside_loop else hold.owners[-1:]
         if any(caller in own.owners for caller in callers):
             claim = own.granted
