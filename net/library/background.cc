@@ -239,9 +239,14 @@ void Background::SeeLeaseEnd(Session* session) {
     return;
   }
   session->ends = raft::Time::Never();
+  // All stop tokens come first. If callbacks block, their pool starts threads
+  // under its lock, and that delays this thread.
+  std::vector<std::function<void()>> callbacks;
   for (const auto& [held, state] : held_) {
-    if (&SessionOf(*state) == session) state->LeaseEnded();
+    if (&SessionOf(*state) != session) continue;
+    if (auto rest = state->LeaseEnded()) callbacks.push_back(std::move(rest));
   }
+  for (const auto& start : callbacks) start();
   if (session != &sessions_[1]) return;
   for (const auto& [held, server] : servers_) server->WakeForWork();
 }
@@ -517,7 +522,10 @@ void Background::EndWaits() {
     }
   }
   // Close waits for the callbacks, and a callback may wait for a stop token.
-  for (const auto& [held, state] : held_) state->ClientEnds();
+  for (const auto& [held, state] : held_) {
+    state->AllowToDelayClose();
+    state->ClientEnds();
+  }
   link_.Do(registry::EndWaits{});
   while (!servers_.empty()) {
     EndServer(servers_.begin()->first, registry::StopCause::kProgramEnds);

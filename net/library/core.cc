@@ -155,6 +155,7 @@ void Core::Close() {
   server_threads_->Drain();
   threads_.Finish();
   worker_.Finish();
+  loss_threads_.Finish();
   functions_run_ = false;
   Post([deadline = Deadline()](Background* background) {
     background->Do(registry::EndProgram{deadline});
@@ -246,13 +247,16 @@ void Core::RunCallback(const char* what, NameText about, Each then,
 }
 
 void Core::RunCallback(Completion* completion, Callbacks* of) {
-  const auto work = [this, completion] {
+  RunCallback(WorkOf(completion), of);
+}
+
+std::function<void()> Core::WorkOf(Completion* completion) {
+  return [this, completion] {
     // What the function has captured ends here. On the background thread, a
     // destructor that asks the cluster would wait for itself.
     const std::unique_ptr<Completion> own(completion);
     Complete(own->what, own->about, own->result, own->then);
   };
-  RunCallback(work, of);
 }
 
 void Core::Complete(const char* what, const NameText& about,
@@ -301,46 +305,17 @@ std::shared_ptr<HeldState> Core::BeginHold(const NameText& name,
               held, /*blocks=*/false);
 }
 
-HeldState::Then Core::CallbackOfHeld(const char* what, const HeldState& state,
-                                     Each then) {
-  return [this, what, name = state.name(), of = state.callbacks(),
-          then = state.callbacks()->Track(std::move(then))](
-             const Answer& result) mutable {
-    RunCallback(what, name, std::exchange(then, nullptr), result, of.get());
-  };
-}
-
 void Core::WaitThen(const std::shared_ptr<HeldState>& state, uint64_t wait,
                     Each then) {
   const bool waits = state->WaitThen(
-      wait, CallbackOfHeld("WaitThen", *state, std::move(then)));
+      wait, [this, name = state->name(), of = state->callbacks(),
+             then = state->callbacks()->Track(std::move(then))](
+                const Answer& result) mutable {
+        RunCallback("WaitThen", name, std::exchange(then, nullptr), result,
+                    of.get());
+      });
   if (!waits || state->token() == 0) return;
   Post([state](Background* background) { background->AwaitLease(state); });
-}
-
-// Background::EndWaits does not see a name that is requested during Close.
-void Core::LostThen(const std::shared_ptr<HeldState>& state, uint64_t wait,
-                    Each then) {
-  if (closing_) state->ClientEnds();
-  state->LostThen(wait, CallbackOfHeld("LostThen", *state, std::move(then)));
-}
-
-std::shared_ptr<void> Core::ShareLossWait(HeldState& state, Each then,
-                                          std::shared_ptr<void> context) {
-  if (closing_) state.ClientEnds();
-  return state.ShareLossWait(
-      NewWaitId(), CallbackOfHeld("stop_token", state, std::move(then)),
-      std::move(context));
-}
-
-// The leader ends a silent session an eighth of a lease after its lease, and
-// the release waits as long. If only the responses are lost, an immediate
-// release could start the next holder before this program has heard of its
-// loss.
-void Core::GiveUpLock(HeldId held, const Answer& why) {
-  const Alarms::Key release(net::Now() + raft::Millis(settings_.lease_ms / 8),
-                            NewWaitId());
-  Post([=](Background* thread) { thread->GiveUpLock(held, why, release); });
 }
 
 std::shared_ptr<HeldState> Core::Hold(std::shared_ptr<HeldState> state,
@@ -380,6 +355,7 @@ void Core::Update(const HeldState& state, HeldId held, registry::Value value) {
   if (Answer wrong = CheckValue(state.name(), value); wrong.code != Code::kOk) {
     return Report(wrong);
   }
+  if (state.WhyLockIsLost().has_value()) return;
   if (queue_ != nullptr) queue_->Update(held, std::move(value));
 }
 

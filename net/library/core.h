@@ -186,6 +186,8 @@ class Core {
   };
   // Takes ownership. A closure that holds a plain pointer is not allocated.
   void RunCallback(Completion* completion, Callbacks* of = nullptr);
+  // The result must run exactly once, and deletes `completion`.
+  std::function<void()> WorkOf(Completion* completion);
   Answer Check(const NameText& name) const;
   static registry::AskAboutName LookupOf(const NameText& name,
                                          raft::Time deadline);
@@ -196,9 +198,8 @@ class Core {
   std::shared_ptr<HeldState> Hold(std::shared_ptr<HeldState> state,
                                   registry::HoldName hold,
                                   registry::HeldId* held, bool blocks = true);
-  // Makes `then` a callback of the Held, which runs on the pool.
-  HeldState::Then CallbackOfHeld(const char* what, const HeldState& state,
-                                 Each then);
+  // Makes `then` a callback of the Held, which runs on a pool.
+  HeldState::Then CallbackOfLoss(HeldState* state, Each then, bool of_token);
   void GiveUpLock(registry::HeldId held, const Answer& why);
   raft::Time Deadline() const;
   // In an actor's handler, the default is limited by its caller's deadline.
@@ -244,6 +245,9 @@ class Core {
   raft::Time report_blocked_at_;  // guarded by the lock of threads_
   // For servers and reply callbacks.
   Threads threads_{"rareg-server", [this] { ReportBlockedCallbacks(); }};
+  // For stop tokens, which must not wait behind blocked callbacks, and for the
+  // callbacks of LostThen once threads_ accepts no more work.
+  Threads loss_threads_{"rareg-loss"};
   Threads actor_threads_{"rareg-actor"};
   HeldObjects held_objects_;
   // For LookupThen and SendThen. The program's threads limit blocking requests.

@@ -56,6 +56,7 @@ std::shared_ptr<void> HeldState::ShareLossWait(uint64_t wait, Then then,
   std::unique_lock<std::mutex> lock(mutex_);
   if (shared_context_ == nullptr) {
     shared_context_ = std::move(context);
+    shared_wait_ = wait;
     loss_waits_.emplace(wait, std::move(then));
   }
   if (!IsLostUnderLock()) return shared_context_;
@@ -63,9 +64,10 @@ std::shared_ptr<void> HeldState::ShareLossWait(uint64_t wait, Then then,
   return nullptr;
 }
 
-void HeldState::LeaseEnded() {
+std::function<void()> HeldState::LeaseEnded() {
   std::unique_lock<std::mutex> lock(mutex_);
-  if (token_ != 0 && !loss_waits_.empty()) AnnounceLoss(std::move(lock));
+  if (token_ == 0 || loss_waits_.empty()) return nullptr;
+  return BeginToAnnounceLoss(std::move(lock));
 }
 
 void HeldState::ClientEnds() {
@@ -74,21 +76,30 @@ void HeldState::ClientEnds() {
   if (!loss_waits_.empty()) AnnounceLoss(std::move(lock));
 }
 
+void HeldState::AnnounceLoss(std::unique_lock<std::mutex> lock) {
+  BeginToAnnounceLoss(std::move(lock))();
+}
+
 // A lock is over before the program hears of its loss. Otherwise the leader
 // would stop its work, a late keep-alive would renew the lease, and the lock
 // would stay with a program that no longer leads.
-void HeldState::AnnounceLoss(std::unique_lock<std::mutex> lock) {
+std::function<void()> HeldState::BeginToAnnounceLoss(
+    std::unique_lock<std::mutex> lock) {
   if (!over_.has_value() && client_ends_) over_ = TheClientHasEnded();
   if (!over_.has_value() && use_ == HeldFor::kLocking) {
     over_ = WhyLeaseEnded(name_, use_);
     give_up_(*over_);
   }
   const Answer why = over_.has_value() ? *over_ : WhyLeaseEnded(name_, use_);
-  const auto waits = std::exchange(loss_waits_, {});
+  const auto shared = loss_waits_.extract(shared_wait_);
+  auto waits = std::exchange(loss_waits_, {});
   shared_context_ = nullptr;
   lock.unlock();
-  for (const auto& [wait, then] : waits) then(why);
-  EndWaits();
+  if (!shared.empty()) shared.mapped()(why);
+  return [this, why, waits = std::move(waits)] {
+    for (const auto& [wait, then] : waits) then(why);
+    EndWaits();
+  };
 }
 
 void HeldState::EndWait(uint64_t wait, const Answer& why) {
@@ -163,6 +174,13 @@ Answer HeldState::Error(const std::string& trouble) const {
     was_held = token_ != 0 && !queued_;
   }
   return IsHeld() ? Answer() : WhyWaiting(name_, use_, was_held, trouble);
+}
+
+std::optional<Answer> HeldState::WhyLockIsLost() const {
+  if (use_ != HeldFor::kLocking) return std::nullopt;
+  const std::lock_guard<std::mutex> lock(mutex_);
+  if (over_.has_value() && over_->code != Code::kWaiting) return over_;
+  return std::nullopt;
 }
 
 uint64_t HeldState::token() const {

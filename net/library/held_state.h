@@ -58,10 +58,18 @@ class HeldState {
   // makes the loss permanent. Call this first.
   void GiveUpThrough(Then give_up) { give_up_ = std::move(give_up); }
   // The lease has expired or the session has ended. The lease may have been
-  // renewed since.
-  void LeaseEnded();
+  // renewed since. This tells only the stop token. The result, unless it is
+  // null, tells the other waits, and must run while this object exists.
+  [[nodiscard]] std::function<void()> LeaseEnded();
   // From now on, a LostThen ends the name.
   void ClientEnds();
+  // A callback that always asks for the next event must not keep Close from
+  // ending. So only the names that the client has when Close begins may delay
+  // it, each for a limited number of events. MayDelayClose counts one event.
+  void AllowToDelayClose() { events_for_close_ = 100; }
+  bool MayDelayClose() {
+    return events_for_close_ > 0 && events_for_close_-- > 0;
+  }
   // Ends one wait with `why`, unless it has ended already.
   void EndWait(uint64_t wait, const Answer& why);
   // Ends the waits of WaitThen if they are over. Returns whether one remains.
@@ -73,6 +81,9 @@ class HeldState {
   bool IsHeld() const;
   // `trouble` says why no member is reachable, or is empty.
   Answer Error(const std::string& trouble) const;
+  // A lock stays registered for a while after its loss has been announced, but
+  // must not be updated.
+  std::optional<Answer> WhyLockIsLost() const;
   uint64_t token() const;
 
  private:
@@ -80,6 +91,8 @@ class HeldState {
   bool IsLostUnderLock() const;
   // Ends the waits of LostThen, and those of WaitThen that are over.
   void AnnounceLoss(std::unique_lock<std::mutex> lock);
+  // Ends the wait of ShareLossWait. The result does the rest of AnnounceLoss.
+  std::function<void()> BeginToAnnounceLoss(std::unique_lock<std::mutex> lock);
   void FailWaits(std::unique_lock<std::mutex> lock, const char* how);
 
   const NameText name_;
@@ -94,7 +107,9 @@ class HeldState {
   std::map<uint64_t, Then> waits_;
   std::map<uint64_t, Then> loss_waits_;
   std::shared_ptr<void> shared_context_;  // of one of loss_waits_
+  uint64_t shared_wait_ = 0;              // the ID of that wait
   bool client_ends_ = false;
+  std::atomic<int> events_for_close_ = 0;
   Then report_failure_;
   Then give_up_;
 };

@@ -6,10 +6,15 @@
 #include <asio/bind_executor.hpp>
 #include <asio/cancellation_signal.hpp>
 #include <asio/system_executor.hpp>
+#include <atomic>
 #include <chrono>
+#include <functional>
+#include <latch>
+#include <memory>
 #include <optional>
 #include <stop_token>
 #include <string>
+#include <vector>
 
 #include "gtest/gtest.h"
 #include "net/library/actors_for_tests.h"
@@ -124,6 +129,108 @@ TEST_F(LossTest, TheEndOfAClientStopsTheWorkBeforeItReleasesTheLock) {
   cluster.reset();
   EXPECT_TRUE(Has(losses_.Take(), Code::kOk));
   EXPECT_FALSE(other.Unique("names").Lookup("lock"));
+}
+
+// Returns once ~Client postpones ordinary callbacks, which shows in a callback
+// that is due immediately, but has not run after many requests.
+void WaitUntilCallbacksArePostponed(const Held& lost,
+                                    const UniqueRegistry& names) {
+  PollUntil([&] {
+    const auto ran = std::make_shared<std::atomic<bool>>(false);
+    lost.WaitThen([ran](const Error&) { *ran = true; });
+    for (int i = 0; i < 20 && !*ran; ++i) {
+      static_cast<void>(names.Lookup("lock"));
+    }
+    return !*ran;
+  });
+}
+
+TEST_F(LossTest, AnEventRequestedDuringTheEndOfAClientPrecedesTheRelease) {
+  Client other(InMemory());
+  std::optional<Client> cluster(InMemory());
+  const UniqueRegistry names = cluster->Unique("names");
+  const Held lock = names.Lock("lock");
+  const auto look = [&] {
+    losses_.Put(other.Unique("names").Lookup("lock").error());
+  };
+  std::atomic<bool> told = false;
+  int left = 5;
+  std::function<void(Error)> nested = [&](const Error&) {
+    static_cast<void>(other.Unique("names").Lookup("lock"));
+    if (--left == 0) return look();
+    lock.LostThen(nested);
+  };
+  lock.LostThen([&](const Error&) {
+    WaitUntilCallbacksArePostponed(lock, names);
+    AsyncLost(lock, asio::bind_executor(asio::system_executor(),
+                                        [&](const Error&) { told = true; }));
+    PollUntil([&] { return told.load(); });
+    look();
+    lock.LostThen(nested);
+  });
+  cluster.reset();
+  EXPECT_TRUE(Has(losses_.Take(), Code::kOk));
+  EXPECT_TRUE(Has(losses_.Take(), Code::kOk));
+  EXPECT_FALSE(other.Unique("names").Lookup("lock"));
+}
+
+TEST_F(LossTest, AClientEndsAlthoughItsCallbacksAlwaysAskForTheNextEvent) {
+  std::optional<Client> cluster(WithShortLease());
+  const UniqueRegistry names = cluster->Unique("names");
+  const Held same = names.Lock("same");
+  const Held first = names.Lock("fresh");
+  std::function<void(Error)> repeat = [&](const Error&) {
+    same.LostThen(repeat);
+  };
+  std::function<void(Error)> relock = [&](const Error&) {
+    const Held next = names.BeginLock("fresh");
+    next.LostThen(relock);
+  };
+  same.LostThen(repeat);
+  first.LostThen(relock);
+  cluster.reset();
+  EXPECT_FALSE(same || first);
+}
+
+TEST_F(LossTest, ALockIsNotUpdatedAfterItsLoss) {
+  std::optional<Client> cluster(InMemory());
+  const UniqueRegistry names = cluster->Unique("names");
+  Held lock = names.Lock("lock", "old");
+  Held marker = names.Lock("marker");
+  std::string value;
+  lock.LostThen([&](const Error&) {
+    lock.Update("late");
+    EXPECT_TRUE(Has(marker.UpdateAndWait("later"), Code::kOk));
+    if (const auto found = names.Lookup("lock")) value = found->value.text();
+  });
+  cluster.reset();
+  EXPECT_EQ(value, "old");
+}
+
+TEST_F(LossTest, AStopTokenDoesNotWaitBehindBlockedCallbacks) {
+  constexpr int kNames = 500;
+  std::atomic<int> started = 0;
+  std::latch stopped(1);
+  std::vector<Held> locks;
+  Client cluster(WithShortLease());
+  locks.reserve(kNames);
+  for (int i = 0; i < kNames; ++i) {
+    locks.push_back(cluster.Unique("names").BeginLock(std::to_string(i)));
+  }
+  for (const Held& lock : locks) {
+    PollUntil([&] { return lock.token() != 0; });
+    lock.LostThen([&](const Error&) {
+      ++started;
+      stopped.wait();
+    });
+  }
+  const std::stop_callback on_stop(locks.back().stop_token(), [&] {
+    EXPECT_LT(started, kNames / 2);
+    stopped.count_down();
+  });
+  server_.Stop();
+  stopped.wait();
+  server_.Start();
 }
 
 }  // namespace

@@ -34,6 +34,7 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
   std::deque<std::function<void()>> waiting;
   size_t free = 0;
   bool finish = false;
+  bool finished = false;
   std::vector<std::thread> threads;
   std::vector<std::thread::id> over;  // they have ended, and can be joined
   sigset_t mask;                      // of the threads
@@ -142,7 +143,8 @@ struct Threads::State : std::enable_shared_from_this<Threads::State> {
   // Those that can be joined without waiting.
   std::vector<std::thread> TakeOver() {
     std::vector<std::thread> taken;
-    if (over.empty()) return taken;
+    // A new thread may have the ID of a thread that Finish has joined.
+    if (over.empty() || finish) return taken;
     for (const std::thread::id id : std::exchange(over, {})) {
       for (std::thread& thread : threads) {
         if (thread.get_id() == id) taken.push_back(std::move(thread));
@@ -176,7 +178,7 @@ bool Threads::Run(std::function<void()> work) {
   return runs;
 }
 
-bool Threads::RunShort(std::function<void()> work) {
+bool Threads::RunShort(std::function<void()> work, bool delays_finish) {
   std::vector<std::thread> over;
   bool runs = false;
   bool wakes = false;
@@ -184,7 +186,8 @@ bool Threads::RunShort(std::function<void()> work) {
     const std::lock_guard<std::mutex> lock(state_->mutex);
     over = state_->TakeOver();
     const size_t before = state_->waiting.size();
-    runs = !state_->finish && state_->AddShort(std::move(work));
+    const bool refuses = delays_finish ? state_->finished : state_->finish;
+    runs = !refuses && state_->AddShort(std::move(work));
     wakes = state_->waiting.size() > before;
   }
   if (wakes) state_->changed.notify_one();
@@ -203,6 +206,7 @@ void Threads::Finish() {
       state_->changed.notify_all();
       all.swap(state_->threads);
       state_->over.clear();
+      if (all.empty()) state_->finished = true;
     }
     if (all.empty()) return;
     for (std::thread& thread : all) {

@@ -32,7 +32,8 @@ class Threads {
   // These return false after Finish, or if there is no thread and none can be
   // created.
   bool Run(std::function<void()> work);
-  bool RunShort(std::function<void()> work);
+  // With `delays_finish`, the task is accepted until Finish returns.
+  bool RunShort(std::function<void()> work, bool delays_finish = false);
   // Waits for all tasks, except the task that calls this.
   void Finish();
 

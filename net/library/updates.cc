@@ -132,13 +132,7 @@ const Answer* UpdateAndWait(Held* held, Data value, int64_t timeout) noexcept {
       .deadline = held->core->DeadlineAfter(timeout)};
   Answer wrong = CheckValue(held->state->name(), update.value);
   if (wrong.code != Code::kOk) return Give(std::move(wrong));
-  // A lock stays registered for a while after LostThen has announced its loss.
-  if (held->state->use() == HeldFor::kLocking) {
-    Answer lost = held->state->Error("");
-    if (lost.code != Code::kOk && lost.code != Code::kWaiting) {
-      return Give(std::move(lost));
-    }
-  }
+  if (auto lost = held->state->WhyLockIsLost()) return Give(std::move(*lost));
   return Give(
       OfConfirmation(*held->state, held->core->Await({std::move(update)})));
 }
