@@ -69,9 +69,23 @@ std::optional<Process> Look(pid_t pid) {
   return process;
 }
 
+bool HasExited(pid_t pid, uint32_t started) {
+  if (pid <= 0) return false;
+  // /proc may hide the processes of other users, but kill() does not.
+  if (kill(pid, 0) != 0 && errno == ESRCH) return true;
+  const std::optional<Process> now = Look(pid);
+  if (!now.has_value()) return false;
+  // The process is gone if its ID has been reused, or if it is a zombie. A
+  // process also looks like a zombie when only its main thread has exited, so
+  // the threads are counted.
+  return now->started != started || (now->state == 'Z' && now->threads <= 1);
+}
+
 }  // namespace
 
-// FORMAT: u64 system, u32 process, u32 started; in 22 characters.
+// FORMAT: u64 system, u32 process, u32 started; in 22 characters. The last two
+// fields may follow again for a second process (tools/ctl/guard/guard.cc). Such
+// a life is gone when both processes are. Releases up to 1.8 count it as alive.
 std::string OwnLife() {
   const uint64_t system = ThisSystem();
   const std::optional<Process> self = Look(getpid());
@@ -86,20 +100,17 @@ std::string OwnLife() {
 bool IsGone(std::string_view life) {
   std::string bytes;
   if (!absl::WebSafeBase64Unescape(std::string(life), &bytes) ||
-      bytes.size() != 16 || Get<uint64_t>(bytes, 0) != ThisSystem()) {
+      (bytes.size() != 16 && bytes.size() != 24) ||
+      Get<uint64_t>(bytes, 0) != ThisSystem()) {
     return false;
   }
-  const auto pid = static_cast<pid_t>(Get<uint32_t>(bytes, 8));
-  if (pid <= 0) return false;
-  // /proc may hide the processes of other users, but kill() does not.
-  if (kill(pid, 0) != 0 && errno == ESRCH) return true;
-  const std::optional<Process> now = Look(pid);
-  if (!now.has_value()) return false;
-  // The process is gone if its ID has been reused, or if it is a zombie. A
-  // process also looks like a zombie when only its main thread has exited, so
-  // the threads are counted.
-  return now->started != Get<uint32_t>(bytes, 12) ||
-         (now->state == 'Z' && now->threads <= 1);
+  for (size_t at = 8; at < bytes.size(); at += 8) {
+    if (!HasExited(static_cast<pid_t>(Get<uint32_t>(bytes, at)),
+                   Get<uint32_t>(bytes, at + 4))) {
+      return false;
+    }
+  }
+  return true;
 }
 
 }  // namespace raregistry::net

@@ -3,6 +3,7 @@
 #include <poll.h>
 #include <spawn.h>
 #include <sys/eventfd.h>
+#include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -12,6 +13,7 @@
 #include <cstdio>
 #include <cstring>
 #include <random>
+#include <set>
 #include <utility>
 
 #include "net/runtime/event_loop.h"
@@ -24,6 +26,8 @@ namespace {
 
 constexpr raft::Duration kRetryPause = raft::Millis(5'000);
 constexpr raft::Duration kSlowRun = raft::Millis(30'000);
+// The time that a process gets to exit after SIGTERM, and again after SIGKILL.
+constexpr raft::Duration kExitWait = raft::Millis(1'000);
 
 int WholeSeconds(raft::Duration duration) {
   return static_cast<int>(duration.value() / 1'000'000);
@@ -35,6 +39,8 @@ ChangeRunner::ChangeRunner(std::string command, raft::Duration spread,
                            bool retries)
     : command_(std::move(command)), spread_(spread), retries_(retries) {
   signal(SIGCHLD, SIG_DFL);  // The kernel must keep the command's exit status.
+  // An emulator may refuse this. EndRun then finds no orphans.
+  prctl(PR_SET_CHILD_SUBREAPER, 1);
   const sigset_t not_ignored = SignalsToPass();
   sigset_t signals;
   sigemptyset(&signals);
@@ -83,6 +89,11 @@ void ChangeRunner::Work() {
 }
 
 bool ChangeRunner::RunOnce() {
+  status_ = 0;
+  earlier_.clear();
+  if (ReapChildren()) {
+    earlier_ = Descendants().FindChosen(0, [](pid_t) { return true; });
+  }
   std::string shell = "/bin/sh";
   std::string option = "-c";
   std::string command = command_;
@@ -124,22 +135,49 @@ void ChangeRunner::AwaitCommand() {
                  process_, WholeSeconds(kSlowRun));
     Await(raft::Time::Never(), ended_or_told);
   }
-  if (!ended()) {
-    std::fprintf(stderr,
-                 "registryctl watch: --run: received SIG%s; the command "
-                 "(process %d) has %d s to finish before it is killed\n",
-                 sigabbrev_np(stop_signal_), process_,
-                 WholeSeconds(kStopPatience));
-    Await(net::Now() + kStopPatience, ended);
-  }
-  if (!ended()) {
-    Descendants().KillTree(process_);
-    Await(raft::Time::Never(), ended);
-  }
-  if (slow) {
+  // A signal to the process group that ended the shell may still be unread.
+  Await(net::Now(), ended);
+  if (stop_signal_ != 0) EndRun();
+  if (slow && ended()) {
     std::fputs("registryctl watch: --run: the slow command has ended\n",
                stderr);
   }
+}
+
+// The run consists of the shell, its orphans that have not left the process
+// group as daemons do, and the descendants of both.
+void ChangeRunner::EndRun() {
+  const Descendants descendants;
+  std::set<pid_t> signaled;  // They stay in the run when their parents die.
+  const auto of_run = [&](pid_t child) {
+    return signaled.contains(child) ||
+           (getpgid(child) == getpgrp() &&
+            !std::ranges::contains(earlier_, child));
+  };
+  const auto left = [&] { return descendants.FindChosen(process_, of_run); };
+  const auto ends_within = [&](raft::Duration time) {
+    Await(net::Now() + time, [&] { return left().empty(); });
+    return left().empty();
+  };
+  const std::vector<pid_t> running = left();
+  if (running.empty()) return;
+  std::fprintf(stderr,
+               "registryctl watch: --run: received SIG%s; the command "
+               "(process %d) has %d s to finish before it is killed\n",
+               sigabbrev_np(stop_signal_), running.front(),
+               WholeSeconds(kStopPatience));
+  const raft::Duration undisturbed(kStopPatience.value() - kExitWait.value());
+  if (ends_within(undisturbed)) return;
+  for (const pid_t process : left()) {
+    signaled.insert(process);
+    kill(process, SIGTERM);
+  }
+  if (ends_within(kExitWait)) return;
+  signaled.merge(descendants.KillChosen(process_, of_run));
+  if (ends_within(kExitWait)) return;
+  const std::string text = NotStoppedText("the command did not finish", left(),
+                                          /*name_is_gone=*/false);
+  std::fprintf(stderr, "registryctl watch: --run: %s\n", text.c_str());
 }
 
 void ChangeRunner::Await(raft::Time until, const std::function<bool()>& done) {
@@ -152,7 +190,7 @@ void ChangeRunner::Await(raft::Time until, const std::function<bool()>& done) {
         stop_signal_ = static_cast<int>(signal.ssi_signo);
       }
     }
-    // The first process of a container also gets the orphans of others.
+    // Adopted orphans are reaped too.
     int status = 0;
     for (pid_t child = 0; (child = waitpid(-1, &status, WNOHANG)) > 0;) {
       if (child != process_) continue;

@@ -9,6 +9,7 @@
 #include <functional>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "raft/base/types.h"
 
@@ -33,6 +34,7 @@ class ChangeRunner {
   void Work();
   bool RunOnce();
   void AwaitCommand();
+  void EndRun();
   // Handles signals and reaps children until `done` is true, or until `until`.
   void Await(raft::Time until, const std::function<bool()>& done);
   bool stopping() const { return over_ || stop_signal_ != 0; }
@@ -48,8 +50,9 @@ class ChangeRunner {
 
   // Only the thread uses these fields.
   int stop_signal_ = 0;
-  pid_t process_ = 0;  // of the current run; 0 once it is reaped
-  int status_ = 0;     // of the last run, as of waitpid(2)
+  pid_t process_ = 0;           // of the current run; 0 once it is reaped
+  int status_ = 0;              // of the last run, as of waitpid(2)
+  std::vector<pid_t> earlier_;  // the descendants from before the current run
 
   std::thread thread_;
 };

@@ -161,7 +161,7 @@ watch runs.
 
 With --run, the watch prints no changes. Instead, it runs COMMAND in a shell at startup and
 after each change. Runs of COMMAND never overlap. If a signal stops the watch during a run,
-COMMAND gets 5 s to finish, and is then killed with its child processes.
+COMMAND and its child processes get SIGTERM after 4 s, and SIGKILL after 5 s.
 
 With --write=FILE, the watch keeps FILE up to date instead. FILE gets one line, made from the
 template --line, for each different value of the form HOST:PORT; other values are skipped with a

@@ -71,6 +71,16 @@ TEST_F(ProcessEnvironmentTest, AnUnkillableProcessIsNamed) {
               HasSubstr(absl::StrCat("could not stop process ", job)));
   EXPECT_EQ(unguarded->Wait(), 123);
   kill(job, SIGKILL);
+
+  const Child watch =
+      Start("exec " + powerless + "registryctl watch pool --run='exec " +
+            as_other + "sh -c \"echo begun \\$\\$; exec sleep 100\"' 2>&1");
+  const std::string reload = Await(watch, "begun ");
+  watch->Signal(SIGTERM);
+  EXPECT_THAT(Await(watch, "registryctl watch: --run: the command did not"),
+              HasSubstr("could not stop process " + reload));
+  EXPECT_EQ(watch->Wait(), 128 + SIGTERM);
+  kill(std::stoi(reload), SIGKILL);
 }
 
 TEST_F(ProcessEnvironmentTest, ACommandEndsWithItsLockWithoutProc) {

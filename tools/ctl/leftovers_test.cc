@@ -110,6 +110,18 @@ TEST_F(LeftoversTest, TheNameOfAKilledGuardIsHeldUntilNoProcessIsLeft) {
   EXPECT_FALSE(IsRunning(job.worker));
 }
 
+// No leader sees the connection close, and the lease outlasts the test.
+TEST_F(LeftoversTest, TheNameIsTakenOverWhenBothHelpersDiedWithTheLeader) {
+  const Job job = StartJob(absl::StrCat(kRunJob, "--ttl=1h "));
+  const pid_t warden = WardenOf(job);
+  cluster_->Kill(0);
+  Kill(job.guard);
+  UntilEnded(job.guard);
+  UntilEnded(warden);
+  ASSERT_TRUE(cluster_->StartAll().ok());
+  ExpectNextHolderToBeAlone(job);
+}
+
 TEST_F(LeftoversTest, AKilledWardenLeavesNoProcess) {
   const Job job = StartJob(kLockJob);
   Kill(WardenOf(job));
@@ -211,11 +223,13 @@ TEST_F(LeftoversTest, AStoppedWatchWaitsForItsCommand) {
   }
 }
 
+// The worker ignores SIGTERM, and is in another session.
 TEST_F(LeftoversTest, AStoppedWatchKillsAHungCommandButNoDaemon) {
   Run("registryctl create services --kind=unique");
   const Child watch = Start(
-      "exec registryctl watch services --run='(sleep 100 & echo daemon $!); "
-      "sleep 100 & echo worker $!; wait'");
+      "exec registryctl watch services --run='(setsid sleep 100 & "
+      "echo daemon $!); (trap \"\" TERM; exec setsid sleep 100) & "
+      "echo worker $!; wait'");
   const pid_t daemon = std::stoi(Await(watch, "daemon "));
   const pid_t worker = std::stoi(Await(watch, "worker "));
   watch->Signal(SIGTERM);
@@ -223,6 +237,36 @@ TEST_F(LeftoversTest, AStoppedWatchKillsAHungCommandButNoDaemon) {
   UntilEnded(worker);
   EXPECT_TRUE(IsRunning(daemon));
   Kill(daemon);
+}
+
+// As with Ctrl-C, which ends the shell but not its background processes.
+TEST_F(LeftoversTest, AGroupSignalEndsTheOrphansOfOnlyTheCurrentRun) {
+  Run("registryctl create services --kind=unique");
+  const Child watch = Start(
+      "exec registryctl watch services --run='sh -c \"echo child \\$\\$; "
+      "exec sleep 100\" & test ! -e $D/ran || wait; touch $D/ran'");
+  const pid_t earlier = std::stoi(Await(watch, "child "));
+  Run("registryctl register services web v --ttl=1h");
+  const pid_t current = std::stoi(Await(watch, "child "));
+  EXPECT_EQ(kill(-watch->pid(), SIGINT), 0);
+  EXPECT_EQ(watch->Wait(), 128 + SIGINT);
+  EXPECT_FALSE(IsRunning(current));
+  EXPECT_TRUE(IsRunning(earlier));
+  Kill(earlier);
+}
+
+TEST_F(LeftoversTest, TheCommandOfAStoppedWatchCanCleanUp) {
+  Run("registryctl create services --kind=unique");
+  std::ofstream(folder_.path() + "/job")
+      << "trap 'echo cleaned; exit' TERM; sleep 100 & echo begun; wait";
+  const Child watch = Start(
+      "exec registryctl watch services "
+      "--run='registryctl lock job --ttl=1h -- sh $D/job; true'");
+  Await(watch, "begun");
+  watch->Signal(SIGTERM);
+  Await(watch, "cleaned");
+  EXPECT_EQ(watch->Wait(), 128 + SIGTERM);
+  Run("registryctl lock job --timeout=30s -- true");
 }
 
 TEST_F(LeftoversTest, TheCommandOfAWatchFindsSignalsAsTheyWere) {

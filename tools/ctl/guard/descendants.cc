@@ -88,7 +88,8 @@ pid_t Descendants::ParentOf(const std::string& process) const {
   return parent;
 }
 
-std::vector<pid_t> Descendants::Below(pid_t root) const {
+std::vector<pid_t> Descendants::FindChosen(pid_t child,
+                                           const Choice& chosen) const {
   std::multimap<pid_t, pid_t> children;
   std::error_code error;
   for (const auto& entry : std::filesystem::directory_iterator(proc_, error)) {
@@ -99,20 +100,23 @@ std::vector<pid_t> Descendants::Below(pid_t root) const {
     if (wrong != std::errc() || end != name.data() + name.size()) continue;
     children.emplace(ParentOf(name), process);
   }
-  std::vector<pid_t> found = {root};
+  std::vector<pid_t> found;
+  const auto [own, own_end] = children.equal_range(getpid());
+  for (auto it = own; it != own_end; ++it) {
+    if (it->second == child || chosen(it->second)) found.push_back(it->second);
+  }
   for (size_t i = 0; i < found.size(); ++i) {
     const auto [first, last] = children.equal_range(found[i]);
     for (auto it = first; it != last; ++it) found.push_back(it->second);
   }
-  found.erase(found.begin());
+  if (child != 0 && !std::ranges::contains(found, child)) {
+    found.insert(found.begin(), child);
+  }
   return found;
 }
 
 std::vector<pid_t> Descendants::Find(pid_t child) const {
-  std::vector<pid_t> found = Below(getpid());
-  if (child != 0 && !std::ranges::contains(found, child)) {
-    found.insert(found.begin(), child);
-  }
+  std::vector<pid_t> found = FindChosen(child, [](pid_t) { return true; });
   return found.empty() ? ChildrenByNumber() : found;
 }
 
@@ -128,17 +132,18 @@ std::vector<pid_t> Descendants::Signal(int signal, pid_t child) const {
 
 // All processes are stopped first. Otherwise one of them could start a child
 // just before it is killed, and that orphan would no longer be in the tree.
-void Descendants::KillTree(pid_t child) const {
-  std::set<pid_t> tree = {child};
-  kill_(child, SIGSTOP);
+std::set<pid_t> Descendants::KillChosen(pid_t child,
+                                        const Choice& chosen) const {
+  std::set<pid_t> tree;
   for (bool grew = true; std::exchange(grew, false);) {
-    for (const pid_t process : Below(child)) {
+    for (const pid_t process : FindChosen(child, chosen)) {
       if (tree.insert(process).second && kill_(process, SIGSTOP) == 0) {
         grew = true;
       }
     }
   }
   for (const pid_t process : tree) kill_(process, SIGKILL);
+  return tree;
 }
 
 }  // namespace raregistry::tools::registryctl

@@ -6,6 +6,7 @@
 #include <sys/types.h>
 
 #include <functional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -36,6 +37,7 @@ std::string NotStoppedText(std::string_view cause,
 class Descendants {
  public:
   using Kill = std::function<int(pid_t, int)>;
+  using Choice = std::function<bool(pid_t)>;
 
   // Tests pass substitutes for /proc and kill(2).
   explicit Descendants(std::string proc = "/proc", Kill kill = ::kill)
@@ -49,12 +51,12 @@ class Descendants {
   // Signals all descendants. Returns those that this process is not permitted
   // to signal, such as commands under sudo.
   std::vector<pid_t> Signal(int signal, pid_t child) const;
-  // Kills `child` and its descendants, but no other child of this process.
-  void KillTree(pid_t child) const;
+  // Like Find, but only the `chosen` children and their descendants.
+  std::vector<pid_t> FindChosen(pid_t child, const Choice& chosen) const;
+  // Sends SIGKILL to the processes that FindChosen finds, and returns them.
+  std::set<pid_t> KillChosen(pid_t child, const Choice& chosen) const;
 
  private:
-  // The live descendants of `root` that /proc shows, children first.
-  std::vector<pid_t> Below(pid_t root) const;
   pid_t ParentOf(const std::string& process) const;
 
   const std::string proc_;

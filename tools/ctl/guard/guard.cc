@@ -15,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include "absl/strings/escaping.h"
 #include "net/client.h"
 #include "net/runtime/event_loop.h"
 #include "net/runtime/program_life.h"
@@ -49,27 +50,39 @@ constexpr char kHeldVariable[] = "RAREGISTRY_HELD";
 constexpr char kUnchecked[] =
     "the helper process that ran the check was killed";
 constexpr char kWardenKilled[] = "the helper process command-warden was killed";
-// Other programs end the session of a process that has exited, if its life
-// names that process (registry/protocol/life.h). A singleton's life names none:
+
+// Other programs end a session when the processes in its life have exited. The
+// guard's own life would therefore not do for a singleton:
 //   1. The guard is killed, and the warden has not yet killed the command.
 //   2. Another `run` on this machine finds the guard gone, and takes the name.
-constexpr char kSingletonLife[] = "guarded";
+// See net/runtime/program_life.cc for the format.
+std::string LifeWith(const Warden& warden) {
+  std::string own;
+  std::string other;
+  if (!absl::WebSafeBase64Unescape(net::OwnLife(), &own) || own.empty() ||
+      !absl::WebSafeBase64Unescape(warden.life, &other) || other.empty()) {
+    return "";
+  }
+  // Both begin with the same system.
+  return absl::WebSafeBase64Escape(own + other.substr(sizeof(uint64_t)));
+}
 
 // The process that holds the name.
 class Guard {
  public:
-  Guard(const GuardedCommand& command, const Origin& origin, pid_t warden,
-        int parent, int news, Launcher* launcher, Checker* checker)
+  Guard(const GuardedCommand& command, const Origin& origin,
+        const Warden& warden, int parent, int news, Launcher* launcher,
+        Checker* checker)
       : command_(command),
         first_process_(origin.process == 1),
-        warden_(warden),
+        warden_(warden.process),
         parent_(parent),
         news_(news),
         launcher_(launcher),
         checker_(checker),
         transport_(&loop_, {.gates = {.dialled = net::TlsOfEnvironment()},
                             .secret = net::SecretOfEnvironment}),
-        link_({OptionsOf(command), {}}, &transport_, net::Now(),
+        link_({OptionsOf(command, warden), {}}, &transport_, net::Now(),
               [this](const registry::ProgramEffect& effect) {
                 OnEffect(effect);
               }),
@@ -131,9 +144,15 @@ class Guard {
     std::string text;
   };
 
-  static registry::ClientOptions OptionsOf(const GuardedCommand& command) {
+  static registry::ClientOptions OptionsOf(const GuardedCommand& command,
+                                           const Warden& warden) {
     registry::ClientOptions options = net::WithEntropy(command.client);
-    options.life = command.own_key ? net::OwnLife() : kSingletonLife;
+    options.life = net::OwnLife();  // A lock's session includes none.
+    if (!command.own_key && !command.lock) {
+      options.life = LifeWith(warden);
+      // The longer life must fit into the nonce. 88 random bits remain.
+      options.nonce = options.nonce.substr(0, 22);
+    }
     options.read_identities = true;  // Messages name the holder's program.
     return options;
   }
@@ -546,8 +565,8 @@ void CloseInheritedFiles() {
 
 }  // namespace
 
-void RunGuard(const GuardedCommand& command, const Origin& origin, pid_t warden,
-              int parent, int news, Checker* checker) {
+void RunGuard(const GuardedCommand& command, const Origin& origin,
+              const Warden& warden, int parent, int news, Checker* checker) {
   LeaveSignalsToCommand();  // which may need time to exit
   Launcher launcher(command.argv, origin);
   sigset_t exits;

@@ -69,11 +69,16 @@ struct GuardedCommand {
   std::function<std::optional<registry::RegistryKind>()> before;
 };
 
+struct Warden {
+  pid_t process = 0;
+  std::string life;  // see registry/protocol/life.h
+};
+
 // The code of the guard process. `parent` is a pipe from registryctl, which
 // writes a byte to it when it has received the result. `news` takes the
 // reports. `checker` is null without a check.
-void RunGuard(const GuardedCommand& command, const Origin& origin, pid_t warden,
-              int parent, int news, Checker* checker);
+void RunGuard(const GuardedCommand& command, const Origin& origin,
+              const Warden& warden, int parent, int news, Checker* checker);
 
 }  // namespace raregistry::tools::registryctl
 

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "net/runtime/event_loop.h"
+#include "net/runtime/program_life.h"
 #include "tools/ctl/guard/checker.h"
 #include "tools/ctl/guard/descendants.h"
 #include "tools/ctl/guard/guard_report.h"
@@ -82,7 +83,7 @@ void RunWarden(const GuardedCommand& command, const Origin& origin, int parent,
   // The warden must open no file while the guard lives, because the guard would
   // close it as an inherited one, and then reuse its number.
   const std::span<char> command_line = OwnCommandLine();
-  const pid_t warden = getpid();
+  const Warden warden = {.process = getpid(), .life = net::OwnLife()};
   const pid_t guard = ForkGuard(news);
   if (guard < 0) FailToStart(news, "cannot start a helper process");
   if (guard == 0) {
