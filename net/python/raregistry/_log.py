@@ -35,6 +35,9 @@ class _Warnings:
         hub = self._hub
         if gevent is not None and (hub is None or hub.loop is None or not hub.main_hub):
             self._hub = gevent.get_hub()
+            if self._hub is not hub:
+                # The hub of a pool thread runs no loop, so it never releases the lock.
+                self._draining = _threads.new_lock()
             self._start()
 
     def add(self, text: str) -> None:
