@@ -336,7 +336,8 @@ absl::Status SnapshotWorker::Do(const raft::StoreSnapshot& store,
       result->event = stored;
       return status;
     }
-    if (received_ == nullptr) received_from_ = now;
+    // The time since an interrupted transfer must not lengthen the next pause.
+    received_from_ = now;
     status = TakeOffer(piece);
   } else if (received_ == nullptr || received_name_ != piece.snapshot) {
     result->event = stored;
