@@ -227,6 +227,16 @@ void ClusterChecker::OnTurnEnd(uint32_t node, const registry::Node& stepped,
   Report("kept_log", node, view.log_bytes.OnTurnEnd(stepped));
   Report("bounds", node, watches_.WhyNot(node, stepped.watchers()));
   Report("derived_state", node, derived_.OnTurnEnd(node, stepped));
+  // If every founder has lost its disk or started over, and no entry is left,
+  // the next founding creates another cluster (raft/founding, rule 3). That
+  // cluster may use the terms and indexes of the abandoned cluster again.
+  const auto is_blank = [](const NodeView& one) {
+    return !one.before.may_campaign && one.disk.asked().empty();
+  };
+  if (committed() == Index(0) && std::ranges::all_of(nodes_, is_blank)) {
+    earlier_leaders_ += std::exchange(elections_, {}).leaders();
+    matching_ = {};
+  }
 }
 
 void ClusterChecker::OnMoved(uint32_t node, const registry::Node& stepped,
@@ -387,18 +397,6 @@ void ClusterChecker::OnProposed(uint32_t node, const raft::Entry& entry) {
     Report("back", node,
            lease_ends_.WhyNotBack(node, entry.term, mark->sessions));
   }
-}
-
-// The first slice names the members.
-void ClusterChecker::OnWriteSnapshot(uint32_t node,
-                                     const registry::WriteSnapshot& write) {
-  if (std::exchange(nodes_[node].taking, write.snapshot) == write.snapshot) {
-    return;
-  }
-  violations_->Judged("snapshot_members");
-  Report("snapshot_members", node,
-         snapshot_members_.WhyWrong(write.snapshot.last.index,
-                                    write.configuration));
 }
 
 void ClusterChecker::OnSend(uint32_t node, const registry::Node& stepped,

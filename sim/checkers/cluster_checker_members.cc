@@ -31,6 +31,18 @@ void ClusterChecker::SeeMembers(NodeView* view, const raft::Raft& raft) {
   view->members = raft.members();
 }
 
+// The first slice names the members.
+void ClusterChecker::OnWriteSnapshot(uint32_t node,
+                                     const registry::WriteSnapshot& write) {
+  if (std::exchange(nodes_[node].taking, write.snapshot) == write.snapshot) {
+    return;
+  }
+  violations_->Judged("snapshot_members");
+  Report("snapshot_members", node,
+         snapshot_members_.WhyWrong(write.snapshot.last.index,
+                                    write.configuration));
+}
+
 void ClusterChecker::CheckSuccession() {
   std::vector<const raft::Raft*> living;
   for (const NodeView& view : nodes_) {
