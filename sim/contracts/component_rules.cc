@@ -1,8 +1,10 @@
 #include "sim/contracts/component_rules.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <variant>
 
 #include "absl/strings/str_cat.h"
@@ -31,6 +33,7 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
                     const registry::ClientEvent& event,
                     const registry::ClientEffects& effects) override {
     client_.OnClientStep(client, event, effects);
+    FollowSetHost(event, effects);
   }
 
   void OnProgramStep(const registry::ProgramEvent& event,
@@ -43,7 +46,7 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
     }
     for (const registry::ProgramEffect& effect : effects) {
       if (const auto* done = std::get_if<registry::MessageDone>(&effect)) {
-        all_->calls_.OnDone(process_, *done);
+        OnDone(*done);
       } else if (const auto* answer =
                      std::get_if<registry::AnswerMessage>(&effect)) {
         OnAnswer(*answer);
@@ -110,6 +113,13 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
       if (!exits_) {
         all_->calls_.OnStart(process_, *call, now_, options_.actors.slots);
       }
+      if (own_servers_.contains({call->registry, call->key})) {
+        own_calls_.insert(call->message);
+      }
+    } else if (const auto* hold = std::get_if<registry::HoldName>(&event)) {
+      if (hold->serves) {
+        own_servers_.emplace(hold->registry, hold->key);
+      }
     } else if (const auto* message =
                    std::get_if<registry::MessageReceived>(&event)) {
       OnRequest(message->ticket);
@@ -131,6 +141,39 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
       exits_ = true;
       all_->calls_.OnExit(process_);
     }
+  }
+
+  // Release 1.0 cannot decode SetHost, and calls it invalid. Later releases
+  // name the missing cluster version, which ClientContract treats as a limit.
+  void FollowSetHost(const registry::ClientEvent& event,
+                     const registry::ClientEffects& effects) {
+    if (const auto* link = std::get_if<registry::LinkOpened>(&event)) {
+      met_first_release_ |= link->version == raft::kFirstVersion;
+    } else if (const auto* start = std::get_if<registry::StartCall>(&event)) {
+      const auto* operation = std::get_if<registry::Operation>(&start->body);
+      if (operation != nullptr &&
+          std::holds_alternative<registry::SetHost>(*operation)) {
+        set_host_ = start->call;
+      }
+    }
+    for (const registry::ClientEffect& effect : effects) {
+      const auto* done = std::get_if<registry::CallDone>(&effect);
+      if (done != nullptr && done->call == set_host_) {
+        servers_unsupported_ =
+            met_first_release_ &&
+            registry::ErrorOf(done->result) == registry::Error::kInvalid;
+      }
+    }
+  }
+
+  // A lookup waits for the program's earlier operations on the same name, and
+  // a server's name cannot be registered before cluster version 2.
+  void OnDone(const registry::MessageDone& done) {
+    if (own_calls_.erase(done.message) > 0 && servers_unsupported_ &&
+        done.error == registry::Error::kUnavailable) {
+      all_->calm_.Disturb();
+    }
+    all_->calls_.OnDone(process_, done);
   }
 
   void OnRequest(const registry::CallTicket& ticket) {
@@ -176,6 +219,12 @@ class ComponentRules::ProgramRules : public registry::ProgramWitness {
   raft::Time now_;
   bool listens_ = false;  // Otherwise it has no connection to itself.
   bool exits_ = false;
+  bool met_first_release_ = false;
+  bool servers_unsupported_ = false;
+  std::optional<registry::CallId> set_host_;  // the newest such call
+  // The names under which it has started a server, and its open calls to them.
+  std::set<std::pair<std::string, std::string>> own_servers_;
+  std::set<registry::MessageId> own_calls_;
   size_t turns_since_audit_ = 0;
   // The requests that have arrived since their connection became congested.
   std::map<registry::ConnectionId, std::set<uint64_t>> held_back_;
