@@ -1,4 +1,5 @@
-// World is the driver behind Simulate. Only simulation.cc includes this header.
+// World is the driver behind Simulate. Only simulation.cc and
+// simulation_heal.cc include this header.
 #ifndef RAREGISTRY_SIM_DRIVER_H_
 #define RAREGISTRY_SIM_DRIVER_H_
 
@@ -159,6 +160,7 @@ class World : public NetworkSink, public ApplyWitness {
   bool hands_over_for_ever_ = false;  // did, when progress was asked
   int64_t put_off_us_ = 0;            // all that comes after the heal
   RecentLeader recent_leader_;
+  FoundingDelay founding_delay_{scenario_.config.first_voters};
   raft::Index committed_when_due_;                // at kLeaderDue
   std::optional<raft::Index> logged_when_still_;  // at kStill
   std::optional<raft::Index> catch_up_goal_;      // committed at kCaughtUp

@@ -39,6 +39,7 @@ void RecentLeader::Observe(const Cluster& cluster, Instant now) {
   led_at_ = now;
   if (node_ != *leader) clock_stood_ = false;
   clock_stood_ |= cluster.LeaderClockStands();
+  if (cluster.LeaderClockStands()) clock_stood_at_ = now;
   node_ = *leader;
 }
 
@@ -56,6 +57,22 @@ bool RecentLeader::MayHaveJustGone(const FaultInjector& injector,
          std::ranges::none_of(checker.electorates(), [bit](Electorate voters) {
            return (voters & bit) != 0;
          });
+}
+
+void FoundingDelay::Observe(const Cluster& cluster,
+                            const FaultInjector& injector, Instant now) {
+  const uint32_t founders = first_voters_ == 0 ? cluster.size() : first_voters_;
+  bool faulty = false;
+  bool waits = false;
+  for (uint32_t node = 0; node < founders; ++node) {
+    if ((injector.sick() >> node & 1) != 0) {
+      faulty = true;
+    } else if (cluster.up(node)) {
+      if (cluster.replica(node)->node().raft().config().founded) return;
+      waits = true;
+    }
+  }
+  if (faulty && waits && !injector.IsIdle()) until_ = now;
 }
 
 }  // namespace raregistry::sim

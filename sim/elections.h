@@ -28,11 +28,31 @@ class RecentLeader {
   // longer does.
   bool MayHaveJustGone(const FaultInjector& injector,
                        const ClusterChecker& checker, Instant since) const;
+  // When the clock of a leader last stood still.
+  Instant clock_stood_at() const { return clock_stood_at_; }
 
  private:
   Instant led_at_;
+  Instant clock_stood_at_;
   uint32_t node_ = 0;
   bool clock_stood_ = false;  // at some time while that node led
+};
+
+// A founding needs every initial member, so a faulty minority can delay it.
+class FoundingDelay {
+ public:
+  // `first_voters` is 0 if all nodes are initial members.
+  explicit FoundingDelay(uint32_t first_voters) : first_voters_(first_voters) {}
+
+  void Observe(const Cluster& cluster, const FaultInjector& injector,
+               Instant now);
+  // The last time at which an initial member was faulty after the heal, and no
+  // healthy initial member had completed the founding.
+  Instant until() const { return until_; }
+
+ private:
+  const uint32_t first_voters_;
+  Instant until_;
 };
 
 }  // namespace raregistry::sim

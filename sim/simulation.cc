@@ -193,6 +193,7 @@ void World::Run(const SimEvent& event) {
   service_.AfterEvent(injector_, checker_, programs_.get());
   if (injector_.restless() || injector_.sick() != 0) {
     recent_leader_.Observe(cluster_, scheduler_.now());
+    founding_delay_.Observe(cluster_, injector_, scheduler_.now());
   }
   if (members_seen_ != checker_.members_seen()) OnMembers();
   if (events_ % kEventsPerStateDigest == 0 && !programs_) {
@@ -366,34 +367,6 @@ void World::OnPhase(uint64_t phase) {
   }
 }
 
-// A duplicated old heartbeat looks like a new one: a follower that receives it
-// waits for another election timeout. So the time to elect a leader counts from
-// the last copy that the storm left, which comes kDuplicateLateUs after the
-// heal at the latest; and all that follows with it. True if it was put off once
-// more.
-bool World::PutOff() {
-  const int64_t heal_us = scenario_.plan.heal_at_us;
-  const int64_t calm_us = std::min(network_.last_duplicate().value(),
-                                   heal_us + SimNetwork::kDuplicateLateUs);
-  Instant due(calm_us + scenario_.LeaderDueUs() - heal_us);
-  if (due <= scheduler_.now() && !sick_is_needed_) {
-    due = std::max(due, Instant(scenario_.LeaderDueUs())) +
-          OldSplitVotesUs(cluster_, scenario_.config.distance.round_trip_us);
-  }
-  if (due <= scheduler_.now()) return false;
-  put_off_us_ = due.value() - scenario_.LeaderDueUs();
-  scheduler_.At(due, {SimEvent::Kind::kPhase, 0, kLeaderDue});
-  return true;
-}
-
-// Whether the phase was put off until later; then it comes again.
-bool World::IsEarly(Phase phase, int64_t at_us) {
-  const Instant due(at_us + put_off_us_);
-  if (scheduler_.now() >= due) return false;
-  scheduler_.At(due, {SimEvent::Kind::kPhase, 0, phase});
-  return true;
-}
-
 // Nobody has asked anything for long, and nobody has woken the leader of a
 // cluster of one. What was to be done is done all the same.
 void World::OnSilent() {
@@ -464,66 +437,6 @@ void World::CheckService() {
   Demand(checker_.leaders() - leaders_before_faults_ <= allowed, "leader_stays",
          "the leader changed more than " + std::to_string(allowed) + " times");
   scheduler_.After(kServicePollUs, {SimEvent::Kind::kPhase, 0, kService});
-}
-
-void World::OnLeaderDue() {
-  const bool led = cluster_.leader().has_value() || IsHandingOver(cluster_) ||
-                   recent_leader_.MayHaveJustGone(
-                       injector_, checker_,
-                       scheduler_.now() - 4 * scenario_.config.election_us);
-  if (!led && PutOff()) return;
-  if (sick_is_needed_) return;
-  Demand(
-      led, "leader_after_heal",
-      "no leader " + std::to_string(kElectionsToLeader) +
-          " election timeouts after everything healed: " + cluster_.Describe());
-  committed_when_due_ = checker_.committed();
-  hands_over_for_ever_ = cluster_.HandsOverForEver();
-  workload_.AskForProgress();
-}
-
-// Whatever lingers still does so; the rest of the cluster must not mind. But
-// for a leader whose clock stands still: what is sent again is sent again after
-// some time, and nobody deposes a leader whose clients make it send what is new
-// (seed 915566 of --profile=all: the follower that misses something hears
-// nothing, and the others do). When the clock goes on, everybody must have
-// everything. Nor does it take writes again if somebody has asked it meanwhile
-// to hand over to a node that cannot hear it (seed 1232556 of
-// --profile=membership): it waits for an election timeout.
-void World::OnProgressDue() {
-  hands_over_for_ever_ |= cluster_.HandsOverForEver();
-  if (cluster_.LeaderClockStands() || sick_is_needed_) return;
-  for (uint32_t node = 0; node < cluster_.size(); ++node) {
-    if (injector_.sick() >> node & 1 || !cluster_.CopyIsIntact(node) ||
-        !cluster_.IsMember(node)) {
-      continue;
-    }
-    Demand(cluster_.HasApplied(node, committed_when_due_), "healthy_catch_up",
-           "node " + std::to_string(node) + " is healthy, but behind " +
-               std::to_string(committed_when_due_.value()) + ": " +
-               cluster_.Describe());
-  }
-}
-
-// If the lasting faults excused a lack of progress, it is demanded again from
-// their end on. Returns true if the run has been extended for that.
-bool World::RepeatDemands() {
-  const bool excused = sick_is_needed_ || hands_over_for_ever_;
-  if (!excused || std::exchange(demands_repeated_, true)) return false;
-  if (!sick_is_needed_) CheckTerms();
-  injector_.EndAll();
-  sick_is_needed_ = hands_over_for_ever_ = false;
-  CountUpsetsFromNow();
-  // This includes the allowances of PutOff, which count from the first heal.
-  put_off_us_ =
-      scheduler_.now().value() - scenario_.plan.heal_at_us +
-      SimNetwork::kDuplicateLateUs +
-      OldSplitVotesUs(cluster_, scenario_.config.distance.round_trip_us);
-  scheduler_.At(Instant(scenario_.LeaderDueUs() + put_off_us_),
-                {SimEvent::Kind::kPhase, 0, kLeaderDue});
-  scheduler_.After(0, {SimEvent::Kind::kPhase, 0, kProgressDue});
-  scheduler_.After(0, {SimEvent::Kind::kPhase, 0, kEnd});
-  return true;
 }
 
 void World::PollEnd() {
