@@ -69,11 +69,14 @@ uint64_t PeerOutput::RoomForEntries(raft::Time now) const {
   return window() - std::min(window(), queued_ + held_bytes());
 }
 
-// Without room, IsBusy is true, so the queue is polled.
-uint64_t PeerOutput::RoomForLargeEntries(raft::Time now) const {
-  const uint64_t twice =
-      IsNarrow(now) ? window() : std::max(window(), window_min_ + recent());
-  const uint64_t most = (twice + 1) / 2;
+// The kernel takes a first burst at once, however slow the link is. So until a
+// link has taken far more than that, it gets one large entry at a time, and its
+// rate may only double with each acknowledgment, or else in two periods.
+uint64_t PeerOutput::RoomForLargeEntries(uint64_t unacknowledged) const {
+  const bool is_wide = recent() >= kNarrowBytesMax;
+  const uint64_t doubtful = std::min(unacknowledged, taken_ + taken_before_);
+  if (!is_wide && 2 * doubtful >= window_min_ + recent()) return 0;
+  const uint64_t most = (window_min_ + (is_wide ? recent() : 0) + 1) / 2;
   return most - std::min(most, queued_ + held_bytes());
 }
 

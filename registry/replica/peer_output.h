@@ -55,10 +55,9 @@ class PeerOutput {
   // The bytes of new entries that would not have to wait. It is UINT64_MAX
   // unless the network has recently been the bottleneck.
   uint64_t RoomForEntries(raft::Time now) const;
-  // Likewise for large commands. This room always follows what the network has
-  // recently taken, because a link may be slow without having been the
-  // bottleneck yet.
-  uint64_t RoomForLargeEntries(raft::Time now) const;
+  // Likewise for large commands. This room is always limited, because a link
+  // may be slow without having been the bottleneck yet.
+  uint64_t RoomForLargeEntries(uint64_t unacknowledged) const;
   // Whether bytes have recently had to wait, although few were taken.
   bool IsNarrow(raft::Time now) const { return now < narrow_until_; }
   // Whether the network would take all waiting bytes within a few seconds.

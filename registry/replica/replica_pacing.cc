@@ -13,19 +13,23 @@
 namespace raregistry::registry {
 namespace {
 
-// The entries that Raft holds back, because it probes the follower's log or has
-// a full window. A link looks idle meanwhile. Raft's estimate is too coarse for
-// the newest entries.
-uint64_t UnsentBytes(const raft::Raft& raft, const raft::Follower& follower) {
+// The size of the entries after `after`. Raft's estimate is too coarse for the
+// newest entries.
+uint64_t BytesAfter(const raft::Raft& raft, raft::Index after) {
   constexpr int kCountedMax = 32;
-  const raft::Index sent = follower.progress.next() - 1;
-  const raft::Index cached = std::max(sent, raft.evicted());
+  const raft::Index cached = std::max(after, raft.evicted());
   raft::Index index = raft.last_index();
   uint64_t bytes = 0;
   for (int i = 0; i < kCountedMax && index > cached; ++i, index = index - 1) {
     bytes += raft::EntryBytes(raft.entry(index));
   }
-  return bytes + raft.BytesBetween(sent, index);
+  return bytes + raft.BytesBetween(after, index);
+}
+
+// Whether the queue must be polled, because entries may be waiting for room.
+bool IsBusy(const PeerOutput& output, raft::Behavior behavior) {
+  return output.IsBusy() || (behavior.paces_large_commands() &&
+                             output.RoomForLargeEntries(UINT64_MAX) == 0);
 }
 
 }  // namespace
@@ -112,7 +116,9 @@ bool ReplicaConnections::Postpone(const raft::ReadSnapshot& read) {
 
 std::vector<raft::ReadSnapshot> ReplicaConnections::PollPeers() {
   for (const auto& [id, output] : peer_outputs_) {
-    if (output.IsBusy()) connections_.at(id).queued = Send(id, "");
+    if (IsBusy(output, options_->behavior)) {
+      connections_.at(id).queued = Send(id, "");
+    }
   }
   std::vector<raft::ReadSnapshot> reads;
   for (const auto& [to, read] : snapshot_reads_) {
@@ -142,7 +148,7 @@ raft::Time ReplicaConnections::NextPoll(bool commands_wait) const {
   raft::Time next = raft::Time::Never();
   const bool others_wait = commands_wait || !snapshot_reads_.empty();
   for (const auto& [id, output] : peer_outputs_) {
-    if (output.holds() || (others_wait && output.IsBusy())) {
+    if (output.holds() || (others_wait && IsBusy(output, options_->behavior))) {
       next = std::min(next, output.NextPoll());
     }
   }
@@ -184,13 +190,17 @@ uint64_t ReplicaConnections::RoomForLargeCommands() {
       // A frozen follower's kernel takes all that Raft still sends to it.
       const raft::Duration silence_max(3 * raft.config().election.value());
       const bool responds = now < voter.follower.heard_at + silence_max;
-      link = {.room = output->RoomForLargeEntries(now),
+      const uint64_t unacknowledged =
+          BytesAfter(raft, voter.follower.progress.match());
+      link = {.room = output->RoomForLargeEntries(unacknowledged),
               .narrow = output->IsNarrow(now),
               .keeps_up = responds && output->KeepsUp() &&
                           !voter.follower.stalled &&
                           !voter.follower.needs_snapshot()};
     }
-    link.room -= std::min(link.room, UnsentBytes(raft, voter.follower));
+    // A link looks idle while Raft probes the follower, or has a full window.
+    const raft::Index sent = voter.follower.progress.next() - 1;
+    link.room -= std::min(link.room, BytesAfter(raft, sent));
   }
   const size_t needed =
       raft.members().Count(raft::Half::kAfter, raft::Standing::kVoter) / 2;

@@ -154,6 +154,20 @@ TEST(PeerOutputTest, ALinkKeepsUpBetweenTwoLumpsButNotWhenFrozen) {
   EXPECT_FALSE(output.KeepsUp());
 }
 
+TEST(PeerOutputTest, WhatTheKernelTakesAtOnceEarnsNoRoom) {
+  constexpr uint64_t kEntry = 60'000;
+  PeerOutput output(32 << 10, 0);
+  raft::Time now = raft::Time() + raft::Millis(1'000);
+  output.OnSent(kEntry, 0, now);
+  EXPECT_EQ(output.RoomForLargeEntries(/*unacknowledged=*/kEntry), 0U);
+  EXPECT_GT(output.RoomForLargeEntries(/*unacknowledged=*/0), 0U);
+  now = now + raft::Millis(100);
+  output.OnSent(0, 0, now);
+  EXPECT_GT(output.RoomForLargeEntries(kEntry), 0U) << "for a slow disk";
+  output.OnSent(20 * kEntry, 0, now);
+  EXPECT_GT(output.RoomForLargeEntries(21 * kEntry), 10 * kEntry);
+}
+
 TEST_F(SlowPeersTest, AFollowerCatchesUpFromTheLog) {
   CatchUpWhileNeeded();
   EXPECT_EQ(world.Counter(follower, "snapshots_installed"), 0U);
@@ -233,8 +247,12 @@ TEST_F(SlowPeersTest, SlowDisksHoldNothingBack) {
   Start();
   for (size_t i = 0; i < 3; ++i) world.disk(i).held = true;
   const raft::Index before = RaftOf(follower).last_index();
+  WriteValues(50);
+  // Without acknowledgments, a link earns its first mebibyte in a few steps.
+  world.Run(raft::Millis(600));
+  ASSERT_EQ(RaftOf(follower).last_index(), before + 50);
   WriteValues(20);
-  EXPECT_EQ(RaftOf(follower).last_index(), before + 20);
+  EXPECT_EQ(RaftOf(follower).last_index(), before + 70);
 }
 
 }  // namespace
