@@ -20,8 +20,9 @@ uint64_t CachedBytes(const raft::Raft& raft, raft::Index after,
 }
 
 // Entries stay while they are not durable, and on a leader until they are
-// committed. Those up to `settled` were both when the current turn began. A
-// mark may lie one entry away from where it should.
+// committed. Those up to `settled` were both when the current turn began. The
+// log knows its size only at marks, and one entry of any size can lie between
+// two marks.
 std::string WhyWrongCache(const raft::Raft& raft, raft::Index settled) {
   if (raft.evicted() > std::max(raft.stable_index(), raft.base().index)) {
     return "it has evicted entries that are not durable";
@@ -29,8 +30,14 @@ std::string WhyWrongCache(const raft::Raft& raft, raft::Index settled) {
   const raft::Limits& limits = raft.config().limits;
   // No simulated log reaches the default size.
   if (limits.cache_bytes == raft::kCacheBytesMax) return "";
-  const uint64_t bytes = CachedBytes(raft, raft.evicted() + 1, settled);
-  if (bytes <= limits.cache_bytes + 2 * limits.mark_bytes()) return "";
+  const uint64_t bytes = CachedBytes(raft, raft.evicted(), settled);
+  uint64_t largest = 0;
+  for (raft::Index i = raft.evicted() + 1; i <= settled; ++i) {
+    largest = std::max<uint64_t>(largest, raft::EntryBytes(raft.entry(i)));
+  }
+  if (bytes <= limits.cache_bytes + 2 * limits.mark_bytes() + largest) {
+    return "";
+  }
   return "it has " + std::to_string(bytes) +
          " bytes of settled entries in memory, but its cache holds only " +
          std::to_string(limits.cache_bytes);
