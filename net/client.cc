@@ -132,6 +132,10 @@ AsyncClient::AsyncClient(EventLoop* loop, registry::ClientOptions options,
         if (node.mapped()) node.mapped()(result);
       });
   link_.SetWarned([](const std::string& text) {
+    // One command of registryctl may use several clients.
+    static std::atomic<size_t> printed = 0;
+    const size_t hash = std::hash<std::string>()(text);
+    if (printed.exchange(hash) == hash) return;
     std::fprintf(stderr, "raregistry: warning: %s\n", text.c_str());
   });
   const absl::Status started = transport_.Start(&turns_);

@@ -135,6 +135,11 @@ void World::CountUpsetsFromNow() {
 
 SimulationResult World::Run() {
   violations_.Disable(scenario_.disabled_rules);
+  if (scenario_.config.proxied) {
+    network_.SetPaths(SimNetwork::Paths::kProxied);
+  } else if (scenario_.config.cluster_checks) {
+    network_.SetPaths(SimNetwork::Paths::kDirect);
+  }
   if (observers_.counts_judgments) {
     violations_.CountJudgmentsIn(judgments_.counts());
   }

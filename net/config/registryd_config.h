@@ -36,7 +36,7 @@ struct RegistrydConfig {
   int64_t heartbeat_ms = 50;
   int64_t election_ms = 300;
   int64_t session_ttl_ms = 24 * 3600 * 1000;
-  std::string name_release = "early";  // or "lease"
+  std::string name_release = "direct";  // or "early", or "lease"
   int64_t snapshot_mib = 64;           // see registry::kSnapshotEveryBytes
   int64_t memory_mib = 0;              // 0: see memory_limit.h
   int64_t max_connections = 0;         // 0: see net/server/connection_limit.h

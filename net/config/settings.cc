@@ -347,11 +347,12 @@ Group TimingSettings() {
               registry::kTtlMin.value() / 1000,
               registry::kTtlMax.value() / 1000, "MS",
               "longest lease that a client may request"),
-       Choice("name_release", &Config::name_release, {"early", "lease"},
-              "`early` takes a closed connection as a sign that its program "
-              "has died; with `lease`, the program's names stay until its "
-              "lease expires; set `lease` on all nodes if a proxy or a service "
-              "mesh carries any connection"),
+       Choice("name_release", &Config::name_release,
+              {"direct", "early", "lease"},
+              "`direct` takes a closed connection as a sign that its program "
+              "has died, unless a proxy or NAT carried it; `early` does so on "
+              "every path; with `lease`, names always stay until their lease "
+              "expires"),
        Number("founding_wait_ms", &Config::founding_wait_ms, 0, 1 << 30, "MS",
               "delay before a new cluster's first election; if the cluster "
               "replaces an older one at the same addresses, the delay lets "

@@ -41,19 +41,13 @@ Environment ReadEnvironment() {
 }
 
 std::vector<std::string> ClientVariables() {
-  return {"RAREGISTRY_CLUSTER",
-          "RAREGISTRY_CLUSTER_ID",
-          "RAREGISTRY_ENDPOINTS",
-          "RAREGISTRY_LISTEN",
-          "RAREGISTRY_MACHINE",
-          "RAREGISTRY_MUTUAL_TLS",
-          "RAREGISTRY_PLAINTEXT",
-          "RAREGISTRY_PROGRAM",
-          "RAREGISTRY_RELAYED_CALLS",
-          "RAREGISTRY_SECRET",
-          "RAREGISTRY_SECRET_FILE",
-          "RAREGISTRY_TAKE_MESSAGES",
-          "RAREGISTRY_TLS"};
+  return {"RAREGISTRY_CLUSTER",       "RAREGISTRY_CLUSTER_ID",
+          "RAREGISTRY_ENDPOINTS",     "RAREGISTRY_LISTEN",
+          "RAREGISTRY_MACHINE",       "RAREGISTRY_MUTUAL_TLS",
+          "RAREGISTRY_NAME_RELEASE",  "RAREGISTRY_PLAINTEXT",
+          "RAREGISTRY_PROGRAM",       "RAREGISTRY_RELAYED_CALLS",
+          "RAREGISTRY_SECRET",        "RAREGISTRY_SECRET_FILE",
+          "RAREGISTRY_TAKE_MESSAGES", "RAREGISTRY_TLS"};
 }
 
 std::vector<std::string> WarningsOfVariables(

@@ -203,6 +203,7 @@ void HttpConnections::ReadRequests(ConnectionId id) {
         meter_->OnUnread(connection->who.host, reader.refusal());
         return RefuseAndClose(connection, reader.refusal());
       case RequestReader::Result::kRequest:
+        received.CompareSource([&] { return transport_->SourceOf(id); });
         Serve(connection, received);
     }
   }

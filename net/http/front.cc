@@ -67,6 +67,7 @@ TcpOptions TcpOptionsOf(const HttpFrontOptions& options) {
           .unacknowledged_ms_max = 30'000,
           .resets = false,
           .half_close = true,
+          .detects_proxies = options.detects_proxies,
           .gates = {.clients = options.access.gate}};
 }
 

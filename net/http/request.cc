@@ -194,6 +194,7 @@ std::optional<HttpResponse> ReadHeader(const BeastParser& parser,
   received->has_content_range = message.count(http::field::content_range) > 0;
   received->if_match = ListField(message, "If-Match");
   received->if_none_match = ListField(message, "If-None-Match");
+  received->source = Field(message, "Raregistry-Source");
   return ReadExpectedIds(message, &received->expected);
 }
 

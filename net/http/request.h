@@ -4,6 +4,7 @@
 #ifndef RAREGISTRY_NET_HTTP_REQUEST_H_
 #define RAREGISTRY_NET_HTTP_REQUEST_H_
 
+#include <concepts>
 #include <cstddef>
 #include <memory>
 #include <optional>
@@ -13,6 +14,7 @@
 #include "registry/client/cluster_ids.h"
 #include "registry/http_api/request.h"
 #include "registry/http_api/response.h"
+#include "registry/protocol/transport.h"
 
 namespace raregistry::net {
 
@@ -30,6 +32,12 @@ struct ReceivedRequest {
   std::optional<std::string> if_match;
   std::optional<std::string> if_none_match;
   registry::ClusterIds expected;
+  std::string source;  // Raregistry-Source
+
+  // `seen` costs a system call, and few requests state their source.
+  void CompareSource(std::invocable auto seen) {
+    request.indirect = !source.empty() && registry::IsIndirect(source, seen());
+  }
 };
 
 // Parses the requests of one connection, in order.

@@ -149,24 +149,38 @@ bool Socket::FinishSending() {
 namespace {
 
 // An address of IPv4 as such, also where a socket of IPv6 took the connection.
-asio::ip::address OtherAddressOf(int descriptor) {
-  asio::ip::tcp::endpoint other;
-  socklen_t size = other.capacity();
-  if (getpeername(descriptor, other.data(), &size) != 0) return {};
-  other.resize(size);
-  asio::ip::address address = other.address();
-  if (!address.is_v6() || !address.to_v6().is_v4_mapped()) return address;
-  return asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6());
+asio::ip::tcp::endpoint EndOf(int descriptor, bool own) {
+  asio::ip::tcp::endpoint end;
+  socklen_t size = end.capacity();
+  if ((own ? getsockname : getpeername)(descriptor, end.data(), &size) != 0) {
+    return {};
+  }
+  end.resize(size);
+  const asio::ip::address address = end.address();
+  if (address.is_v6() && address.to_v6().is_v4_mapped()) {
+    end.address(
+        asio::ip::make_address_v4(asio::ip::v4_mapped, address.to_v6()));
+  }
+  return end;
 }
 
 }  // namespace
 
 bool Socket::IsLocal() const {
-  return OtherAddressOf(descriptor_).is_loopback();
+  return EndOf(descriptor_, /*own=*/false).address().is_loopback();
 }
 
 std::string Socket::OtherHost() const {
-  return OtherAddressOf(descriptor_).to_string();
+  return EndOf(descriptor_, /*own=*/false).address().to_string();
+}
+
+// Each machine has its own number for the zone of an IPv6 address.
+std::string Socket::EndText(bool own) const {
+  const asio::ip::tcp::endpoint end = EndOf(descriptor_, own);
+  const std::string host = end.address().to_string();
+  const std::string port = ":" + std::to_string(end.port());
+  if (end.address().is_v4()) return host + port;
+  return "[" + host.substr(0, host.find('%')) + "]" + port;
 }
 
 void Socket::ResetOnClose() {

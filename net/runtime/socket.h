@@ -88,6 +88,9 @@ class Socket {
   // The other side: whether it is on this machine, and its address.
   bool IsLocal() const;
   std::string OtherHost() const;
+  // The address and port of this side, or of the other side. Both sides of a
+  // direct connection get the same text for the same end.
+  std::string EndText(bool own) const;
 
   // Makes Close reset the connection and discard unsent bytes.
   void ResetOnClose();

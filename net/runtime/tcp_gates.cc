@@ -171,6 +171,22 @@ std::vector<std::string> TcpTransport::Impl::NamesOf(
   return cipher == nullptr ? std::vector<std::string>() : cipher->Names();
 }
 
+bool DetectsProxiesByDefault() {
+  // `docker run --env-file` keeps quotation marks.
+  const char* const variable = std::getenv("RAREGISTRY_NAME_RELEASE");
+  std::string value = variable == nullptr ? "" : variable;
+  std::erase_if(value,
+                [](char c) { return c <= ' ' || c == '"' || c == '\''; });
+  return value != "early";
+}
+
+std::string TcpTransport::Impl::SourceOf(registry::ConnectionId id) const {
+  const auto found = connections_.find(id.value());
+  if (found == connections_.end() || !options_.detects_proxies) return "";
+  const Connection& connection = *found->second;
+  return connection.socket.EndText(/*own=*/connection.listening == nullptr);
+}
+
 std::optional<std::string> TcpTransport::Impl::SecretFor(
     registry::ConnectionId id) const {
   std::string secret = options_.secret ? options_.secret() : "";

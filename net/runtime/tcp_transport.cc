@@ -358,6 +358,10 @@ absl::StatusOr<std::string> TcpTransport::Listen(const std::string& address,
   return impl_->Listen(address, listener);
 }
 
+std::string TcpTransport::SourceOf(ConnectionId connection) {
+  return impl_->SourceOf(connection);
+}
+
 std::string TcpTransport::OwnHost(ConnectionId connection) const {
   return impl_->OwnHost(connection);
 }

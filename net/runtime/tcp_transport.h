@@ -21,6 +21,9 @@
 
 namespace raregistry::net {
 
+// False with RAREGISTRY_NAME_RELEASE=early.
+bool DetectsProxiesByDefault();
+
 struct TcpOptions {
   // Accepted connections beyond these are closed at once; each listener has its
   // own bound, so that clients, however many, cannot keep the peers out.
@@ -51,6 +54,8 @@ struct TcpOptions {
   // A connection stays open for sending after OnEnded, because the other side
   // may still read. It ends with Close, or with a later OnClosed.
   bool half_close = false;
+  // Otherwise SourceOf is always empty.
+  bool detects_proxies = DetectsProxiesByDefault();
   // What connections pass before anybody hears of them.
   Gates gates = {};
   // Of the account with which this program speaks to members; called for each
@@ -127,6 +132,7 @@ class TcpTransport : public registry::Transport {
   // Over TLS, or to this machine itself; with RAREGISTRY_PLAINTEXT=1 always.
   std::optional<std::string> SecretFor(
       registry::ConnectionId connection) override;
+  std::string SourceOf(registry::ConnectionId connection) override;
 
   // Others than TcpOptions::gates. Open connections that they do not trust end.
   void SetGates(const Gates& gates);

@@ -43,6 +43,7 @@ class TcpTransport::Impl : public Participant,
                                    AddressFor purpose);
   absl::StatusOr<std::string> Listen(const std::string& text,
                                      registry::Listener listener);
+  std::string SourceOf(registry::ConnectionId id) const;
   std::string OwnHost(registry::ConnectionId id) const;
   void SetGates(const Gates& gates);
   OtherSide WhoIs(registry::ConnectionId id) const;

@@ -59,12 +59,14 @@ uint64_t RandomNumber() {
 }
 
 // Only an embedded node resets what it has dialed; see registry::PeerProcess.
-TcpOptions MakeTcpOptions(const ConnectionLimit& limit, bool embedded,
+TcpOptions MakeTcpOptions(const ConnectionLimit& limit,
+                          const ServerOptions& options,
                           const ServerGates& gates) {
   return {.accepted_clients_max = limit.programs + limit.reserve,
           .descriptor_max = limit.client_descriptor_max,
           .client_bytes_per_turn = registry::kClientBytesPerTurn,
-          .resets = embedded,
+          .resets = options.embedded,
+          .detects_proxies = options.detects_proxies,
           .gates = gates.gates()};
 }
 
@@ -100,8 +102,7 @@ struct Server::Impl {
   const ConnectionLimit limit =
       ChooseConnectionLimit({options.max_connections, descriptors,
                              options.memory_limit, options.embedded});
-  TcpTransport transport{&loop,
-                         MakeTcpOptions(limit, options.embedded, *gates)};
+  TcpTransport transport{&loop, MakeTcpOptions(limit, options, *gates)};
   ClusterLogger narrator{&options, &transport.counters(), descriptors,
                          &transport};
   std::unique_ptr<TraceFile> trace;
@@ -208,6 +209,7 @@ absl::Status Server::Impl::OpenFront() {
   http.descriptor_max = limit.http_descriptor_max;
   http.memory_bytes = options.http_memory;
   http.lease_only = options.replica.lease_only;
+  http.detects_proxies = options.detects_proxies;
   for (const MemberStatus& member : options.replica.members) {
     const bool own = member.node == options.self;
     http.endpoints.insert(own ? http.endpoints.begin() : http.endpoints.end(),

@@ -71,6 +71,7 @@ struct ServerOptions {
   // The node runs inside an application. The node leaves the limit of
   // descriptors as it is, and gives at most half of them to clients.
   bool embedded = false;
+  bool detects_proxies = true;  // see TcpOptions
   // See ConnectionResources.
   size_t max_connections = 0;
   uint64_t memory_limit = 0;

@@ -120,6 +120,7 @@ ServerOptions ServerOptionsOf(const RegistrydConfig& config) {
   options.replica.election = raft::Millis(config.election_ms);
   options.replica.session_ttl_max = raft::Millis(config.session_ttl_ms);
   options.replica.lease_only = config.name_release == "lease";
+  options.detects_proxies = config.name_release != "early";
   options.replica.limits.snapshot_bytes =
       static_cast<uint64_t>(config.snapshot_mib) << 20;
   options.replica.limits.snapshot_syncs =

@@ -427,6 +427,9 @@ void EncodeHello(const Hello& hello, std::string* out) {
   w.set_full(hello.full);
   if (!hello.client_name.empty()) w.set_client_name(hello.client_name);
   if (!hello.release.empty()) w.set_release(hello.release);
+  if (!hello.source.empty()) w.set_source(hello.source);
+  w.set_asks_for_leader(hello.asks_for_leader);
+  w.set_leaderless(hello.leaderless);
   w.set_secret(hello.secret);
   w.set_secret_sha256(hello.secret_sha256);
   for (const std::string& name : hello.certificates) w.add_certificates(name);
@@ -464,6 +467,9 @@ FrameError DecodeHello(std::string_view payload, Hello* hello) {
   hello->full = std::move(*w.mutable_full());
   hello->client_name = w.client_name();
   hello->release = w.release();
+  hello->source = w.source();
+  hello->asks_for_leader = w.asks_for_leader();
+  hello->leaderless = w.leaderless();
   hello->secret = std::move(*w.mutable_secret());
   hello->secret_sha256 = std::move(*w.mutable_secret_sha256());
   hello->certificates = {

@@ -60,6 +60,9 @@ struct Hello {
   std::string full;  // to a refused client: the limit that the node has reached
   std::string client_name = {};  // such as "program@machine"; unverified
   std::string release = {};      // such as "2.0.0"; only to peers
+  std::string source = {};       // see Transport::SourceOf
+  bool asks_for_leader = false;  // of a client
+  bool leaderless = false;       // to such a client
   bool operator==(const Hello&) const = default;
   RAREGISTRY_FIELDS(version_min, version_max, cluster, node, boot, address,
                     versions, introduction, for_members, memory, secret,

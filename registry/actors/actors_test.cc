@@ -488,6 +488,8 @@ TEST_F(ActorsTest, EvictionNeedsAnEarlierAnswerAndProofOfAbsence) {
     eviction.Monitor({{"peer", {SessionId(session), 1}, "a"}}, &env_);
     EXPECT_EQ(dial_gives(HostClosed{.address = "a", .refused = true}), 0u);
     EXPECT_EQ(dial_gives(HostOpened{"a", "other"}), 0u);
+    EXPECT_EQ(dial_gives(HostOpened{"a", "peer", /*indirect=*/true}), 0u);
+    EXPECT_EQ(dial_gives(HostClosed{.address = "a", .refused = true}), 0u);
     EXPECT_EQ(dial_gives(HostOpened{"a", "peer"}), 0u);
     EXPECT_EQ(dial_gives(HostClosed{"a"}), 0u);
     EXPECT_EQ(dial_gives(HostClosed{"a"}), 0u);

@@ -41,7 +41,7 @@ void Eviction::OnLink(const HostOpened& event, ActorEnvironment* env) {
   if (found == peers_.end()) return;
   Peer& peer = found->second;
   if (event.identity == peer.identity) {
-    peer.has_answered = true;
+    peer.answered_directly = !event.indirect;
     peer.due = raft::Time::Never();
     return;
   }
@@ -60,7 +60,7 @@ void Eviction::OnLink(const HostClosed& event, ActorEnvironment* env) {
 
 // The first redial can reach a dying process whose listener is not closed yet.
 void Eviction::OnFailure(Peer* peer, bool absent, ActorEnvironment* env) {
-  if (absent && peer->has_answered && env->sessions.may_evict) {
+  if (absent && peer->answered_directly && env->sessions.may_evict) {
     peer->due = raft::Time::Never();
     env->Write({RequestTag::Purpose::kEvict, peer->session.value()},
                kHostSession, EndSession{peer->session},

@@ -1,11 +1,12 @@
 // Eviction ends the session of a host whose process has died. The leader cannot
 // see that if it dies together with the host (registry/node/links.h).
 //
-// A host counts as dead only if it has once answered at its address, and TCP
-// now refuses that address or another program answers there. Timeouts and TLS
-// errors prove nothing. A wrong eviction is safe, because the token fences the
-// host. It does give the actors' names two living holders for a moment, so no
-// host evicts while the leader has NodeConfig::lease_only.
+// A host counts as dead only if it has once answered at its address without a
+// proxy in between, and TCP now refuses that address or another program answers
+// there. Timeouts and TLS errors prove nothing. A wrong eviction is safe,
+// because the token fences the host. It does give the actors' names two living
+// holders for a moment, so no host evicts while the leader has
+// NodeConfig::lease_only.
 #ifndef RAREGISTRY_REGISTRY_ACTORS_EVICTION_H_
 #define RAREGISTRY_REGISTRY_ACTORS_EVICTION_H_
 
@@ -36,7 +37,7 @@ class Eviction {
     SessionId session;
     raft::Time due;       // of the next dial, or of the end of the current dial
     bool linked = false;  // a connection is open or being dialed
-    bool has_answered = false;
+    bool answered_directly = false;
     uint32_t failures = 0;
     raft::Time dialed;
   };

@@ -66,6 +66,7 @@ std::string EncodeCallsHello(const CallsHello& hello) {
   out.set_cluster(hello.cluster.value());
   out.set_program(hello.program);
   out.set_connection(hello.connection);
+  out.set_source(hello.source);
   return out.SerializeAsString();
 }
 
@@ -139,6 +140,7 @@ bool DecodeCallsHello(std::string_view bytes, CallsHello* hello) {
   hello->cluster = raft::ClusterId(in.cluster());
   hello->program = std::move(*in.mutable_program());
   hello->connection = in.connection();
+  hello->source = in.source();
   return true;
 }
 

@@ -34,6 +34,7 @@ struct CallsHello {
   // The accepting program sends its actor host identity, if it has one.
   std::string program;
   uint64_t connection = 0;
+  std::string source = {};  // from a host; see Transport::SourceOf
   bool operator==(const CallsHello&) const = default;
   RAREGISTRY_FIELDS(version_min, version_max, cluster, program, connection)
 };

@@ -108,7 +108,9 @@ bool HostConnections::OnFrame(ConnectionId id, const raft::Frame& frame) {
                                  EncodeCallRequest({.id = kCallerProbeId}));
     }
     connection.decoder.set_frame_bytes_max(raft::kFrameBytesMax);
-    happened_(HostOpened{address, std::move(hello.program)});
+    const bool indirect = !hello.source.empty() &&
+                          IsIndirect(hello.source, transport_->SourceOf(id));
+    happened_(HostOpened{address, std::move(hello.program), indirect});
     return true;
   }
   CallResponse response;

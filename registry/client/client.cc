@@ -43,7 +43,10 @@ ClientRoute MakeRoute(const ClientOptions& options, uint64_t lane) {
 }  // namespace
 
 Client::Client(ClientOptions options, raft::Time now)
-    : options_(std::move(options)), now_(now), check_(options_) {
+    : options_(std::move(options)),
+      now_(now),
+      check_(options_),
+      vote_(options_) {
   CHECK_GT(options_.in_flight_max, 0u);
   CHECK_LT(options_.in_flight_max, kReplyWindow);
   CHECK_GT(options_.attempt_timeout.value(), 0);
@@ -108,6 +111,7 @@ void Client::OnEvent(const raft::Tick& event, ClientEffects* effects) {
 }
 
 void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
+  vote_.OnOpened(now_, event, effects);
   for (LaneState& one : lanes_) one.route.PreferSpare(event.link);
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return OnProbeOpened(event, effects);
@@ -120,17 +124,19 @@ void Client::OnEvent(const LinkOpened& event, ClientEffects* effects) {
   lane->last_answer = now_;
   lane->answered = false;
   lane->version = event.version;
+  lane->ids = {event.cluster, event.founding};
   if (lane->role == Lane::kCommand) KeepAliveSoon();
   if (IsGraceLane(*lane)) {
     for (const SessionState& session : sessions_) TellGrace(session, effects);
   }
-  SurveyAfterOpening(lane, effects);
+  SurveyAfterOpening(lane);
 }
 
 void Client::OnEvent(const LinkClosed& event, ClientEffects* effects) {
   TakeProbe(event.link);
   check_.OnClosed(LeaderLink(), event.link, effects);
-  survey_.OnClosed(event, effects);
+  survey_.OnClosed(event);
+  vote_.OnClosed(now_, event);
   for (LaneState& one : lanes_) one.route.OnSpareClosed(event.link);
   LaneState* lane = LaneOf(event.link);
   if (lane == nullptr) return;
@@ -320,6 +326,7 @@ void Client::OnEvent(const CloseClient&, ClientEffects* effects) {
   closed_ = true;
   check_.Close(effects);
   survey_.EndRound(effects);
+  vote_.Close(effects);
   while (!calls_.empty()) {
     GiveUp(calls_.begin()->first, Error::kUnavailable, "the client was closed",
            effects);
@@ -544,6 +551,9 @@ std::string Client::trouble() const {
     text += "; before that: " + refusal_;
   }
   if (!full_.empty() && full_ != trouble_) text += "; " + full_;
+  if (!vote_.trouble().empty() && !text.contains(vote_.trouble())) {
+    text += (text.empty() ? "last seen: " : "; ") + vote_.trouble();
+  }
   return text;
 }
 
@@ -570,6 +580,7 @@ raft::Time Client::NextDeadline() const {
   if (closed_) return raft::Time::Never();
   raft::Time next = std::min({MembersDue(), check_.NextDeadline(LeaderLink()),
                               survey_.NextDeadline()});
+  if (vote_.active()) next = std::min(next, vote_.NextDeadline(WantsAnyLink()));
   for (const SessionState& session : sessions_) {
     next = std::min(next, KeepAliveDue(session));
   }

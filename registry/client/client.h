@@ -41,6 +41,7 @@
 #include "registry/client/client_io.h"
 #include "registry/client/client_options.h"
 #include "registry/client/client_route.h"
+#include "registry/client/cluster_vote.h"
 #include "registry/client/leader_check.h"
 #include "registry/client/node_survey.h"
 #include "registry/client/round_trip.h"
@@ -120,6 +121,7 @@ class Client {
   // How long the member itself may wait before it answers.
   static raft::Duration PatienceOf(const ReadRequest* read);
   raft::FoundingId founding() const { return founding_; }
+  const ClusterVote& vote() const { return vote_; }
   const NodeSurvey& survey() const { return survey_; }
   const ClientOptions& options() const { return options_; }
 
@@ -212,6 +214,7 @@ class Client {
     uint32_t window = 0;
     uint32_t silences = 0;  // links given up for silence since a call's answer
     raft::Version version = raft::kFirstVersion;  // of the link's member
+    ClusterIds ids;                               // likewise
     bool blank = false;  // its member named no cluster, and this client has one
     bool known = false;  // its member has taken the secret of this link
     bool stale = false;  // ... and does not any more, or never did
@@ -289,6 +292,8 @@ class Client {
   // from now on.
   bool BelongsToCluster(LaneState* lane, raft::FoundingId founding,
                         ClientEffects* effects);
+  bool WantsAnyLink() const;
+  void AdvanceVote(bool wanted, ClientEffects* effects);
   // The lane's member is of another cluster. Whether all are known to be.
   bool AllAreForeign(LaneState* lane);
   void CutOffAttempts(LaneState* lane, ClientEffects* effects);
@@ -317,7 +322,7 @@ class Client {
   void AskForMembers(ClientEffects* effects);
   void OnMembers(const ClientResponse& response);
   raft::Time MembersDue() const;
-  void SurveyAfterOpening(LaneState* lane, ClientEffects* effects);
+  void SurveyAfterOpening(LaneState* lane);
   void ContinueSurvey(ClientEffects* effects);
   LeaderCheck::Leader LeaderLink() const;
   void OnLeaderNamed(const ResponseReceived& event, ClientEffects* effects);
@@ -411,7 +416,7 @@ class Client {
   std::vector<LaneState> lanes_;  // by Lane
   LeaderCheck check_;
   NodeSurvey survey_;
-  bool compared_ = false;  // the endpoints
+  ClusterVote vote_;
   RoundTrip round_trip_;
   bool releases_early_ = false;
   raft::Time bypass_at_;          // the earliest time for BypassResponses

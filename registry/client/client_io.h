@@ -55,6 +55,8 @@ struct LinkOpened {
   LinkId link;
   raft::Version version = raft::kNewestVersion;
   raft::FoundingId founding = {};
+  raft::ClusterId cluster = {};
+  bool leaderless = false;  // only with ClientOptions::compares_endpoints
   bool operator==(const LinkOpened&) const = default;
   RAREGISTRY_FIELDS(link, version)  // all members of a run say one founding
 };

@@ -260,6 +260,11 @@ bool Client::Wanted(const LaneState& lane) const {
   });
 }
 
+bool Client::WantsAnyLink() const {
+  return std::ranges::any_of(
+      lanes_, [this](const LaneState& lane) { return Wanted(lane); });
+}
+
 bool Client::HasToSend(const LaneState& lane) const {
   if (!lane.others.empty()) return true;
   if (lane.role != Lane::kCommand) return false;
@@ -272,6 +277,7 @@ bool Client::HasToSend(const LaneState& lane) const {
 
 void Client::Pump(ClientEffects* effects) {
   if (closed_) return;
+  if (vote_.active()) AdvanceVote(/*wanted=*/false, effects);
   for (LaneState& lane : lanes_) {
     // Reconnect only occasionally if the secret was wrong from the start.
     // Otherwise each keep-alive on a new link would be denied immediately, and
@@ -292,9 +298,12 @@ void Client::Pump(ClientEffects* effects) {
     const bool dials = !lane.route.Ready(now_) && Wanted(lane);
     if (dials || lane.route.has_spares()) Dial(&lane, effects);
     if (!lane.route.Ready(now_) || lane.leave.has_value()) continue;
-    if (lane.role == Lane::kCommand) PumpSessions(effects);
-    PumpCalls(&lane, effects);
+    if (lane.role == Lane::kCommand && !vote_.open()) PumpSessions(effects);
+    if (!vote_.holds_requests()) PumpCalls(&lane, effects);
   }
+  // A round begins after the lanes' dials, which a node that is nearly full
+  // should admit first.
+  if (vote_.open()) AdvanceVote(WantsAnyLink(), effects);
   AskForMembers(effects);
 }
 

@@ -68,6 +68,7 @@ void ClientLink::Step(ClientEvent&& event) {
   } else {
     client_.Step(std::move(event), &notices_);
   }
+  connections_.Follow(client_.vote());
   for (size_t i = kept; i < notices_.size(); ++i) {
     ClientEffect& effect = notices_[i];
     if (const auto* send = std::get_if<SendRequest>(&effect)) {

@@ -32,9 +32,10 @@ bool NeedsMembersAtOnce(const ClientOptions& options) {
 // cluster may also mean that an address leads to the wrong machine. The client
 // therefore leaves its own cluster only if that cluster has not responded for a
 // whole lease, so that its sessions have expired anyway, or if another cluster
-// responds at every known address. The client never switches clusters at an
-// address that it learned from a member, because on another machine that
-// address may belong to another cluster.
+// responds at every known address. Only the latter applies to a cluster that
+// has lost the vote. The client never switches clusters at an address that it
+// learned from a member, because on another machine that address may belong to
+// another cluster.
 bool Client::BelongsToCluster(LaneState* lane, raft::FoundingId founding,
                               ClientEffects* effects) {
   constexpr raft::FoundingId kNone;
@@ -55,7 +56,8 @@ bool Client::BelongsToCluster(LaneState* lane, raft::FoundingId founding,
   }
   const raft::Duration stays =
       Leased(sessions_[0]) ? options_.session_ttl : kClusterStays;
-  if ((!replaced && now_ - cluster_heard_ < stays) ||
+  const bool gone = now_ - cluster_heard_ >= stays && !vote_.HasLost(founding);
+  if ((!replaced && !gone) || vote_.open() ||
       !std::ranges::contains(options_.endpoints, lane->route.address())) {
     return false;
   }
@@ -71,6 +73,26 @@ bool Client::BelongsToCluster(LaneState* lane, raft::FoundingId founding,
   }
   effects->push_back(ClusterReplaced{});
   return true;
+}
+
+// The lanes have dialed during the vote, so that it costs no further round
+// trip.
+void Client::AdvanceVote(bool wanted, ClientEffects* effects) {
+  if (!vote_.Advance(now_, wanted, &last_link_, effects)) return;
+  const ClusterIds& chosen = *vote_.choice();
+  for (LaneState& lane : lanes_) {
+    if (lane.route.link() != LinkId() && lane.ids != ClusterIds() &&
+        lane.ids != chosen) {
+      lane.leave = Leave{now_, vote_.address()};
+    }
+  }
+  const raft::FoundingId before = std::exchange(founding_, chosen.founding);
+  cluster_heard_ = now_;
+  if (before == founding_ || before == raft::FoundingId()) return;
+  for (LaneState& lane : lanes_) lane.route.Learn({});
+  members_due_ = raft::Time();
+  // Stale reads may have gone to the other cluster while none had a leader.
+  if (last_request_ > 0) effects->push_back(ClusterReplaced{});
 }
 
 // A new cluster waits for one back-off before it gives out names
@@ -105,7 +127,9 @@ void Client::SendReport(std::string report, ClientEffects* effects) {
 }
 
 raft::Time Client::MembersDue() const {
-  if (!options_.learn_members || members_asked_) return raft::Time::Never();
+  if (!options_.learn_members || members_asked_ || vote_.holds_requests()) {
+    return raft::Time::Never();
+  }
   const bool open = std::ranges::any_of(lanes_, [this](const LaneState& lane) {
     return lane.route.Ready(now_) && !lane.leave.has_value() &&
            !IsGraceLane(lane);
@@ -143,16 +167,11 @@ void Client::OnMembers(const ClientResponse& response) {
     addresses.push_back(member.client_address);
   }
   for (LaneState& lane : lanes_) lane.route.Learn(addresses);
+  if (vote_.open()) vote_.Learn(addresses, founding_);
 }
 
 // Commands go to the leader wherever it is, so only reads can be displaced.
-void Client::SurveyAfterOpening(LaneState* lane, ClientEffects* effects) {
-  if (!std::exchange(compared_, true) && options_.compares_endpoints &&
-      options_.endpoints.size() > 1 &&
-      options_.cluster.value_or(raft::ClusterId()) == raft::ClusterId()) {
-    survey_.Compare(now_, options_.endpoints, lane->route.address(),
-                    &last_link_, effects);
-  }
+void Client::SurveyAfterOpening(LaneState* lane) {
   lane->displaced = std::exchange(lane->failed, false) &&
                     (lane->role == Lane::kRead || lane->role == Lane::kWatch) &&
                     options_.leader_check > raft::Duration() &&

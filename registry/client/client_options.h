@@ -89,11 +89,12 @@ struct ClientOptions {
   // in the unknown IDs. The clients of one thread may share the IDs, which
   // outlive them. The state machine never reads them.
   ClusterIds* bound_to = nullptr;
-  // The client refuses every node that does not state this ID. 0 means that the
-  // first node to respond decides. If unset, the host decides.
+  // The client refuses every node that does not state this ID, unless it is 0.
+  // If unset, the host decides.
   std::optional<raft::ClusterId> cluster = {};
-  // Unless `cluster` has an ID, the client compares its endpoints once, and
-  // emits EndpointsDisagree for each that leads to another cluster.
+  // The client uses the cluster to which most endpoints lead (ClusterVote), and
+  // emits EndpointsDisagree for each other endpoint. Otherwise the first node
+  // to respond decides.
   bool compares_endpoints = false;
 
   bool operator==(const ClientOptions&) const = default;

@@ -35,6 +35,7 @@ MemberConnections::MemberConnections(const ClientOptions& options,
                                      Transport* transport, Happened happened)
     : boot_(options.seed),
       is_operator_(options.is_operator),
+      compares_(options.compares_endpoints),
       name_(TruncatedAtCharacter(options.name, kIdentityFieldBytesMax)),
       bound_to_(options.bound_to),
       named_(options.cluster.value_or(raft::ClusterId())),
@@ -91,6 +92,8 @@ void MemberConnections::OnOpened(ConnectionId id) {
   // A node hangs up on the ID of another cluster, without stating its own.
   if (!only_identifies && named_ == raft::ClusterId()) hello.cluster = cluster_;
   hello.boot = boot_;
+  hello.source = transport_->SourceOf(id);
+  hello.asks_for_leader = compares_;
   hello.role =
       is_operator_ ? raft::ClientRole::kOperator : raft::ClientRole::kProgram;
   if (*secret == raft::kStayAnonymous) {
@@ -166,6 +169,15 @@ bool MemberConnections::OnHello(Connection* connection,
     connection->wrong = WrongAddress::kNotNamed;
     return false;
   }
+  const LinkOpened opened{.link = connection->link,
+                          .version = hello.versions.understands,
+                          .founding = hello.introduction.cluster,
+                          .cluster = hello.cluster,
+                          .leaderless = hello.leaderless};
+  if (connection->only_identifies) {
+    happened_(opened);  // The client closes the link.
+    return true;
+  }
   if (!MayUse(connection)) return false;
   if (cluster_ == raft::ClusterId()) cluster_ = hello.cluster;
   if (hello.cluster != cluster_) {
@@ -181,9 +193,7 @@ bool MemberConnections::OnHello(Connection* connection,
   connection->hello_received = true;
   connection->address = std::move(hello.address);
   connection->decoder.set_frame_bytes_max(raft::kFrameBytesMax);
-  happened_(LinkOpened{.link = connection->link,
-                       .version = hello.versions.understands,
-                       .founding = hello.introduction.cluster});
+  happened_(opened);
   return true;
 }
 

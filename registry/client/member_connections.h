@@ -33,6 +33,10 @@ class MemberConnections {
   MemberConnections& operator=(const MemberConnections&) = delete;
   ~MemberConnections();  // closes what is open
 
+  // Call this after each step of the client.
+  void Follow(const ClusterVote& vote) {
+    if (vote.choice().has_value()) cluster_ = vote.choice()->cluster;
+  }
   void Perform(const OpenLink& open);
   void Perform(const CloseLink& close);
   void Perform(const SendRequest& send);
@@ -66,14 +70,15 @@ class MemberConnections {
 
   const uint64_t boot_;
   const bool is_operator_;
+  const bool compares_;  // see ClientOptions::compares_endpoints
   const std::string name_;
   ClusterIds* const bound_to_;
   const raft::ClusterId named_;  // see ClientOptions::cluster
   Transport* const transport_;
   const Happened happened_;
-  // The cluster of the first member that sent a hello. Endpoints of other
-  // clusters are refused, because a session id could name another session
-  // there.
+  // The chosen cluster, or else that of the first member that sent a hello.
+  // Endpoints of other clusters are refused, because a session id could name
+  // another session there.
   raft::ClusterId cluster_;
   absl::btree_map<ConnectionId, std::unique_ptr<Connection>> connections_;
   absl::btree_map<LinkId, ConnectionId> links_;

@@ -30,22 +30,6 @@ bool ShowsService(const ResponseBody& body) {
 
 }  // namespace
 
-void NodeSurvey::Compare(raft::Time now,
-                         const std::vector<std::string>& endpoints,
-                         const std::string& used, LinkId* last_link,
-                         ClientEffects* effects) {
-  for (const std::string& address : endpoints) {
-    if (address != used) {
-      probes_[++*last_link] = {address};
-      effects->push_back(OpenLink{*last_link, address, /*probe=*/true,
-                                  /*only_identifies=*/true});
-    }
-  }
-  compared_with_ = used;
-  in_round_ = true;
-  due_ = now + kRound;
-}
-
 void NodeSurvey::Measure(raft::Time now,
                          const std::vector<std::string>& addresses,
                          LinkId* last_link, ClientEffects* effects) {
@@ -64,7 +48,6 @@ void NodeSurvey::EndRound(ClientEffects* effects) {
   for (const auto& [link, probe] : std::exchange(probes_, {})) {
     effects->push_back(CloseLink{link});
   }
-  compared_with_.clear();
   in_round_ = false;
   due_ = raft::Time::Never();
 }
@@ -76,7 +59,7 @@ void NodeSurvey::OnOpened(raft::Time now, const LinkOpened& event,
   if (probe == probes_.end()) {
     return;
   }
-  if (compared_with_.empty() && event.founding == own) {
+  if (event.founding == own) {
     probe->second.asked_at = now;
     effects->push_back(
         SendRequest{event.link, {++*last_request, StatusRequest{}}});
@@ -84,30 +67,16 @@ void NodeSurvey::OnOpened(raft::Time now, const LinkOpened& event,
   }
   effects->push_back(CloseLink{event.link});
   if (!ClusterIds{.founding = own}.Matches({.founding = event.founding})) {
-    OnOtherCluster(probe->second.address, effects);
+    results_[probe->second.address].responded = true;
   }
   probes_.erase(probe);
 }
 
-void NodeSurvey::OnClosed(const LinkClosed& event, ClientEffects* effects) {
+void NodeSurvey::OnClosed(const LinkClosed& event) {
   const auto probe = probes_.extract(event.link);
   if (!probe.empty() && event.wrong == WrongAddress::kOtherCluster) {
-    OnOtherCluster(probe.mapped().address, effects);
+    results_[probe.mapped().address].responded = true;
   }
-}
-
-void NodeSurvey::OnOtherCluster(const std::string& address,
-                                ClientEffects* effects) {
-  if (compared_with_.empty()) {
-    results_[address].responded = true;
-    return;
-  }
-  effects->push_back(EndpointsDisagree{
-      "the endpoints lead to different clusters: this client uses the cluster "
-      "at " +
-      compared_with_ + ", but " + address +
-      " belongs to another; correct the endpoints, and set "
-      "RAREGISTRY_CLUSTER_ID"});
 }
 
 void NodeSurvey::OnResponse(raft::Time now, const ResponseReceived& event,

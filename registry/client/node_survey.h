@@ -1,7 +1,6 @@
-// NodeSurvey dials all nodes at once, on links of its own, for two purposes.
-// Once, it checks that all endpoints lead to the same cluster. After a failure
-// has moved the client's reads, it measures round trips until the client has
-// returned to a much nearer node, or no such node can exist.
+// After a failure has moved the client's reads, NodeSurvey measures round trips
+// to all nodes at once, on links of its own, until the client has returned to a
+// much nearer node, or no such node can exist.
 #ifndef RAREGISTRY_REGISTRY_CLIENT_NODE_SURVEY_H_
 #define RAREGISTRY_REGISTRY_CLIENT_NODE_SURVEY_H_
 
@@ -29,10 +28,7 @@ class NodeSurvey {
   raft::Time NextDeadline() const { return due_; }
   bool in_round() const { return in_round_; }
 
-  // Both begin a round, and draw the IDs of its links from the client's.
-  void Compare(raft::Time now, const std::vector<std::string>& endpoints,
-               const std::string& used, LinkId* last_link,
-               ClientEffects* effects);
+  // Begins a round, and draws the IDs of its links from the client's.
   void Measure(raft::Time now, const std::vector<std::string>& addresses,
                LinkId* last_link, ClientEffects* effects);
   void EndRound(ClientEffects* effects);
@@ -40,7 +36,7 @@ class NodeSurvey {
   // These ignore the links of others.
   void OnOpened(raft::Time now, const LinkOpened& event, raft::FoundingId own,
                 uint64_t* last_request, ClientEffects* effects);
-  void OnClosed(const LinkClosed& event, ClientEffects* effects);
+  void OnClosed(const LinkClosed& event);
   void OnResponse(raft::Time now, const ResponseReceived& event,
                   ClientEffects* effects);
 
@@ -63,12 +59,10 @@ class NodeSurvey {
   };
   using Results = std::map<std::string, Result>;  // by address
 
-  void OnOtherCluster(const std::string& address, ClientEffects* effects);
   raft::Duration RoundTripTo(const std::string& address) const;
 
   raft::Time due_ = raft::Time::Never();
   bool in_round_ = false;
-  std::string compared_with_;  // empty, unless this round compares
   std::map<LinkId, Probe> probes_;
   Results results_;
   Results previous_;

@@ -5,7 +5,6 @@
 #include <string>
 #include <utility>
 #include <variant>
-#include <vector>
 
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
@@ -16,8 +15,6 @@ namespace {
 
 using raft::Millis;
 using raft::Time;
-using testing::ElementsAre;
-using testing::HasSubstr;
 
 // A program that looks a name up every 100 ms, and nodes at chosen distances.
 class World {
@@ -27,12 +24,10 @@ class World {
     bool up = true;
     bool has_leader = true;
     bool drops_reads = false;  // although its status is good
-    bool foreign = false;
     raft::FoundingId founding = raft::FoundingId(1);
   };
 
-  explicit World(bool compares = false)
-      : client_(OptionsOf(compares), Time(0)) {}
+  World() : client_(Options(), Time(0)) {}
 
   void Run(int64_t seconds) {
     const Time end = now_ + Millis(1'000 * seconds);
@@ -73,16 +68,14 @@ class World {
   int moves = 0;
   int probes = 0;
   int failed_calls = 0;
-  std::vector<std::string> warnings;
 
  private:
-  static ClientOptions OptionsOf(bool compares) {
+  static ClientOptions Options() {
     return WithLeaderCheck({.endpoints = {"a:1", "b:1", "far:1"},
                             .open_session = false,
                             .seed = 7,
                             .learn_members = false,
-                            .is_program = true,
-                            .compares_endpoints = compares});
+                            .is_program = true});
   }
 
   void Step(const ClientEvent& event) {
@@ -110,9 +103,8 @@ class World {
     const Node& node = nodes.at(open.address);
     ClientEvent event =
         LinkOpened{.link = open.link, .founding = node.founding};
-    if (!node.up || node.foreign) {
-      event = LinkClosed{open.link, node.up ? WrongAddress::kOtherCluster
-                                            : WrongAddress::kNone};
+    if (!node.up) {
+      event = LinkClosed{open.link};
     }
     events_.emplace(now_ + node.round_trip, event);
   }
@@ -137,9 +129,6 @@ class World {
   }
   void On(const CallDone& done) {
     failed_calls += ErrorOf(done.result) != Error::kOk;
-  }
-  void On(const EndpointsDisagree& warning) {
-    warnings.push_back(warning.text);
   }
   template <typename Other>
   void On(const Other& /*effect*/) {}
@@ -221,32 +210,6 @@ TEST(NodeSurveyTest, ANodeThatKeepsFailingIsTriedEverMoreRarely) {
   EXPECT_THAT(world.moves, testing::AllOf(testing::Gt(0), testing::Le(8)));
   EXPECT_LE(world.probes, 21);
   EXPECT_EQ(world.failed_calls, 0);
-}
-
-TEST(NodeSurveyTest, ComparesTheEndpointsOnce) {
-  for (const World::Node& wrong :
-       {World::Node{.round_trip = Millis(300), .foreign = true},
-        World::Node{.round_trip = Millis(300),
-        .founding = raft::FoundingId(2)}}) {
-    World world(/*compares=*/true);
-    world.nodes["far:1"] = wrong;
-    world.Run(60);
-    EXPECT_THAT(world.warnings,
-                ElementsAre(HasSubstr("but far:1 belongs to another")));
-    EXPECT_EQ(world.probes, 2);
-    EXPECT_EQ(world.open_links(), 1U);
-  }
-}
-
-TEST(NodeSurveyTest, ADeadOrSilentEndpointCausesNoWarning) {
-  World world(/*compares=*/true);
-  world.nodes["b:1"].up = false;
-  world.nodes["far:1"].round_trip = Millis(3'600'000);
-  world.Run(1);
-  EXPECT_EQ(world.reader, "a:1");
-  world.Run(10);
-  EXPECT_THAT(world.warnings, ElementsAre());
-  EXPECT_EQ(world.open_links(), 1U);
 }
 
 }  // namespace

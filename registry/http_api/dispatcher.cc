@@ -48,6 +48,8 @@ void RequestDispatcher::OnRequest(HttpRequestId id, const HttpRequest& request,
   added.exchange = std::get<std::unique_ptr<HttpExchange>>(std::move(route));
   added.secret = request.secret;
   added.begun = now;
+  added.lease_only = lease_only_ || request.indirect;
+  if (added.lease_only) added.exchange->ReleaseOnlyByLease();
   added.head = request.method == "HEAD";
   Advance(id, &added, now);
 }
@@ -151,7 +153,7 @@ void RequestDispatcher::Finish(HttpRequestId id, ExchangeEnd end,
   Request& request = finished.mapped();
   SetWake(id, &request, raft::Time::Never());
   if (request.call.has_value()) request_of_call_.erase(*request.call);
-  if (lease_only_ && end != ExchangeEnd::kResponded &&
+  if (request.lease_only && end != ExchangeEnd::kResponded &&
       request.exchange->holds()) {
     // A proxy may have closed the connection of a client that still relies on
     // its name. Before the response, nobody can rely on an unnamed session, and

@@ -86,8 +86,9 @@ using DispatcherEffect =
 // them ignore a request that is finished. Times never decrease.
 class RequestDispatcher {
  public:
-  // `entropy` outlives the dispatcher. With `lease_only`, what a `hold` has got
-  // outlasts its connection until the lease expires.
+  // `entropy` outlives the dispatcher. With `lease_only`, or on an indirect
+  // path, what a `hold` has got outlasts its connection until the lease
+  // expires.
   explicit RequestDispatcher(RequestEntropy* entropy, bool lease_only = false)
       : entropy_(entropy), lease_only_(lease_only) {}
 
@@ -132,6 +133,7 @@ class RequestDispatcher {
     std::string secret;
     raft::Time begun;
     bool head = false;
+    bool lease_only = false;
     bool streaming = false;
     bool paused = false;
     std::optional<ClusterCallId> call;  // that is running

@@ -53,6 +53,9 @@ class HttpExchange {
 
   // Whether the connection holds a session, or is about to.
   virtual bool holds() const { return false; }
+  // Tells an exchange that holds that the end of its connection releases
+  // nothing.
+  virtual void ReleaseOnlyByLease() {}
   // After the response to a successful `hold`: the exchange that continues it.
   virtual std::unique_ptr<HttpExchange> TakeSuccessor() { return nullptr; }
   // For such a successor: see BeginStream::silence_max.

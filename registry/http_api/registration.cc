@@ -277,6 +277,7 @@ HttpResponse RegistrationExchange::Respond() {
                     session_.hold, &json);
   } else {
     WriteSessionRenewed(lease_.id, ttl, session_.hold,
+                        session_.hold && lease_only_,
                         knowledge_->cluster_version(), removals_, &json);
   }
   if (session_.hold) {

@@ -39,6 +39,7 @@ class RegistrationExchange : public WriteExchange {
     return session_.hold || name_.wait.has_value();
   }
   bool holds() const override { return session_.hold; }
+  void ReleaseOnlyByLease() override { lease_only_ = true; }
   std::unique_ptr<HttpExchange> TakeSuccessor() override {
     return std::move(successor_);
   }
@@ -99,6 +100,7 @@ class RegistrationExchange : public WriteExchange {
   raft::Time called_;  // when the last call was named
   SessionLease lease_;
   std::optional<Removals> removals_;  // of the last renewal
+  bool lease_only_ = false;
   bool acted_ = false;   // the state machine has told the session's number
   bool denied_ = false;  // before the log, so there is no session to end
   uint32_t creations_ = 0;

@@ -23,6 +23,7 @@ struct HttpRequest {
   std::string secret;
   std::string body;
   bool keep_alive = true;
+  bool indirect = false;  // see IsIndirect
 };
 
 // A target taken apart: "/v1/names/services/web%2F1?wait=30s".

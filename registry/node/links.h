@@ -6,6 +6,7 @@
 // connection. The leader ends the session that long after the client has closed
 // the connection. A live client abandons a connection with a reset, so only an
 // orderly end of the stream counts, and only under these conditions:
+//   - No proxy lies in between, as far as the Replica can tell (IsIndirect).
 //   - Nothing has failed on the connection before. After an outage longer than
 //     TCP_USER_TIMEOUT, the kernel of a live client drops the connection, and
 //     answers the leader's next bytes with a reset.

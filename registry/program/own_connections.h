@@ -44,6 +44,9 @@ class OwnConnections : public Transport {
   ConnectionId ConnectToProgram(const std::string& address) override;
   size_t Send(ConnectionId id, std::string bytes) override;
   void Close(ConnectionId id) override;
+  std::string SourceOf(ConnectionId id) override {
+    return sockets_->SourceOf(id);
+  }
 
   // Call these with the events of the real transport, before handling them.
   void OnAccepted(ConnectionId id);

@@ -122,6 +122,7 @@ void ProgramLink::Step(ProgramEvent&& event) {
   } else {
     program_.Step(std::move(event), &effects_);
   }
+  members_.Follow(program_.client().vote());
   for (ProgramEffect& effect : effects_) Perform(&effect);
 }
 

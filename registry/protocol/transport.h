@@ -44,10 +44,21 @@ class Transport {
   // empty: it has none. nullopt: others could hear it there.
   virtual std::optional<std::string> SecretFor(ConnectionId) { return ""; }
 
+  // The address and port of an open connection's dialing side, as this side
+  // sees them. Empty if this side takes every path for direct.
+  virtual std::string SourceOf(ConnectionId) { return ""; }
+
   // Closes at once, dropping queued bytes; no OnClosed follows. What a client
   // has dialled is reset: see OnEnded.
   virtual void Close(ConnectionId connection) = 0;
 };
+
+// Whether the two sides of a connection see different sources. A proxy or NAT
+// then lies between them, so neither the end of the connection nor a refusal
+// shows that the other program has died.
+inline bool IsIndirect(std::string_view stated, std::string_view seen) {
+  return !stated.empty() && !seen.empty() && stated != seen;
+}
 
 // Which door an accepted connection came through.
 enum class Listener : uint8_t { kPeer = 1, kClient = 2 };

@@ -1,9 +1,9 @@
 // PeerProcess decides whether the program that embeds a peer has been killed.
 //
 // An embedded node resets the connections that it has dialed, so only the exit
-// of its process ends one in order. A proxy may do so too, but it would accept
-// the redial. A refusal alone could come from a firewall, or from a program
-// that has only stopped its node.
+// of its process ends one in order. The end of an indirect connection does not
+// count (IsIndirect). A refusal alone could come from a firewall, or from a
+// program that has only stopped its node.
 #ifndef RAREGISTRY_REGISTRY_REPLICA_PEER_PROCESS_H_
 #define RAREGISTRY_REGISTRY_REPLICA_PEER_PROCESS_H_
 

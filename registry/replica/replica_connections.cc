@@ -219,6 +219,7 @@ void ReplicaConnections::OnClosed(ConnectionId connection) {
 }
 
 void ReplicaConnections::OnEnded(ConnectionId connection) {
+  if (indirect_.contains(connection)) return OnClosed(connection);
   trace_->Ended(connection);
   Lost(connection, /*ended=*/true);
 }
@@ -253,6 +254,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
   SetDeadline(id, &found->second, raft::Time::Never());
   connections_.erase(found);
   peer_outputs_.erase(id);
+  indirect_.erase(id);
   if (door == Kind::kClient) {
     clients_ -= greeted ? 1 : 0;
     output_.OnClosed(id);
@@ -296,7 +298,7 @@ void ReplicaConnections::Lost(ConnectionId id, bool ended) {
 
 void ReplicaConnections::QueueHello(
     ConnectionId id, Connection* connection, raft::Refusal refusal,
-    const raft::EnrollmentResponse& enrollment) {
+    const raft::EnrollmentResponse& enrollment, bool asked_for_leader) {
   // A simulated member of release 1.0 says no more than that did.
   raft::Introduction introduction;
   if (options_->versions.understands > raft::kFirstVersion) {
@@ -322,9 +324,20 @@ void ReplicaConnections::QueueHello(
   } else if (connection->refused) {
     hello.full = options_->clients_max_text;
   }
-  const size_t begin = raft::BeginFrame(&connection->out);
-  raft::EncodeHello(hello, &connection->out);
-  raft::EndFrame(begin, raft::FrameType::kHello, &connection->out);
+  std::string payload;
+  raft::EncodeHello(hello, &payload);
+  // A replay cannot know the source, and earlier releases state neither field.
+  if (connection->kind == Kind::kDialled && !hello.life.empty()) {
+    hello.source = transport_->SourceOf(id);
+  }
+  hello.leaderless =
+      asked_for_leader && !replica_->consensus().leader().valid();
+  if (!hello.source.empty() || hello.leaderless) {
+    const size_t own = std::exchange(payload, {}).size();
+    raft::EncodeHello(hello, &payload);
+    connection->host_bytes += payload.size() - own;
+  }
+  raft::AppendFrame(raft::FrameType::kHello, payload, &connection->out);
   FrameQueued(id, connection);
 }
 
@@ -349,12 +362,16 @@ void ReplicaConnections::OnHello(ConnectionId id, Connection* connection,
       Misdirected(*connection, hello, error);
     return Refuse(id, error);
   }
+  if (!hello.source.empty() &&
+      IsIndirect(hello.source, transport_->SourceOf(id))) {
+    indirect_.insert(id);
+  }
   if (connection->kind != Kind::kClient) {
     const raft::Refusal refusal = Judge(hello);
     if (refusal != raft::Refusal::kNone) {
       return RefusePeer(id, connection, hello, refusal);
     }
-  } else if (!AdmitClient(id, connection, hello.role)) {
+  } else if (!AdmitClient(id, connection, hello)) {
     if (meter_) meter_->OnTurnedAway(hello.client_name);
     return;
   }
@@ -368,7 +385,9 @@ void ReplicaConnections::OnHello(ConnectionId id, Connection* connection,
                           std::move(hello.certificates)};
     replica_->Step(ClientKnown{id, connection->caller});
   }
-  if (connection->kind != Kind::kDialled) QueueHello(id, connection);
+  if (connection->kind != Kind::kDialled) {
+    QueueHello(id, connection, {}, {}, hello.asks_for_leader);
+  }
   if (connection->kind != Kind::kClient) PeerGreeted(id, connection, hello);
 }
 

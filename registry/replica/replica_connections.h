@@ -278,7 +278,8 @@ class ReplicaConnections {
   void PeerReached(const Peer& peer);
   void QueueHello(ConnectionId id, Connection* connection,
                   raft::Refusal refusal = raft::Refusal::kNone,
-                  const raft::EnrollmentResponse& enrollment = {});
+                  const raft::EnrollmentResponse& enrollment = {},
+                  bool asked_for_leader = false);
   void CloseHoldersAtRisk();
   void Drop(ConnectionId id);
   void Lost(ConnectionId id, bool ended = false);
@@ -286,7 +287,7 @@ class ReplicaConnections {
 
   // replica_refusals.cc: clients and nodes that are not admitted.
   bool AdmitClient(ConnectionId id, Connection* connection,
-                   raft::ClientRole role);
+                   const raft::Hello& hello);
   void RefuseAtDoor(ConnectionId id, Connection* connection,
                     const raft::Hello& hello, raft::FrameError error);
   void Misdirected(const Connection& connection, const raft::Hello& hello,
@@ -388,6 +389,9 @@ class ReplicaConnections {
   // When Raft last heard from each peer. Never() after a request for a vote,
   // whose sender neither leads nor follows.
   std::map<raft::NodeId, raft::Time> raft_heard_at_;
+  // See IsIndirect. A replay knows no addresses, and does not need to, because
+  // its trace has the end of such a connection as a close.
+  std::set<ConnectionId> indirect_;
   Counters counters_;
   std::vector<RefusedPeer> refused_;
   MovedMembers moved_;

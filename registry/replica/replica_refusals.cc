@@ -7,18 +7,18 @@ namespace raregistry::registry {
 
 // A refused client reads the limit in the hello, and hangs up.
 bool ReplicaConnections::AdmitClient(ConnectionId id, Connection* connection,
-                                     raft::ClientRole role) {
+                                     const raft::Hello& hello) {
   if (options_->clients_max == 0 || clients_ < options_->clients_max ||
-      role == raft::ClientRole::kOperator) {
+      hello.role == raft::ClientRole::kOperator) {
     ++clients_;
     return true;
   }
   ++counters_.clients_refused;
-  if (role == raft::ClientRole::kUnstated) {
+  if (hello.role == raft::ClientRole::kUnstated) {
     Drop(id);
   } else {
     connection->refused = true;  // until the deadline of its hello
-    QueueHello(id, connection);
+    QueueHello(id, connection, {}, {}, hello.asks_for_leader);
   }
   return false;
 }

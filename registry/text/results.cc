@@ -63,13 +63,14 @@ void WriteMetadataChanged(std::string_view registry, std::string_view key,
 }
 
 void WriteSessionRenewed(SessionId session, raft::Duration ttl, bool held,
-                         raft::Version cluster_version,
+                         bool lease_only, raft::Version cluster_version,
                          const std::optional<Removals>& removals,
                          JsonWriter* json) {
   json->BeginObject();
   json->Key("session").Unsigned(session.value());
   json->Key("ttl_ms").Number(ttl.value() / 1000);
   json->Key("held").Bool(held);
+  if (lease_only) json->Key("release").Text("lease");
   json->Key("cluster_version").Unsigned(cluster_version.value());
   if (removals.has_value()) {
     json->Key("removals").BeginObject();

@@ -36,7 +36,7 @@ void WriteMetadataChanged(std::string_view registry, std::string_view key,
                           const CommandReply& reply, JsonWriter* json);
 // {"session","ttl_ms","held","cluster_version"}, and "removals" if it is set.
 void WriteSessionRenewed(SessionId session, raft::Duration ttl, bool held,
-                         raft::Version cluster_version,
+                         bool lease_only, raft::Version cluster_version,
                          const std::optional<Removals>& removals,
                          JsonWriter* json);
 // {"session","revision","removed"}, with "process" if only that one has ended.

@@ -25,7 +25,7 @@ inline registry::MemberStatus MemberAt(uint32_t node) {
           .client_address = ClientAddress(node)};
 }
 
-// The client either names its cluster, or compares its endpoints.
+// The client compares its endpoints, and may name its cluster.
 inline void DrawClusterCheck(registry::ClientOptions* options) {
   options->compares_endpoints = true;
   if (options->seed % 2 == 0) {

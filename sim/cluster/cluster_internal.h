@@ -68,6 +68,9 @@ class Cluster::Ports : public registry::Transport, public registry::DiskQueue {
     open_.erase(connection);
     if (Pass()) transport_->Close(connection);
   }
+  std::string SourceOf(registry::ConnectionId connection) override {
+    return transport_->SourceOf(connection);
+  }
   // The process is about to be told this.
   void Tell(const NetworkInput& input) {
     if (input.kind == NetworkInput::Kind::kAccepted) {

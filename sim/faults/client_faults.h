@@ -120,7 +120,8 @@ struct ProxyRestart {
       "ProxyRestart client=0 length=1s",
       "A proxy closes and refuses the connections of the living client. The "
       "bits of `spared` select connections that stay open. Unless the scenario "
-      "has `config lease_only=yes`, the client can lose its names."};
+      "has `config proxied=yes` or `lease_only=yes`, the client can lose its "
+      "names."};
   uint32_t client = 0;
   // Bit i: the client's i-th oldest connection, modulo 32, stays open.
   uint32_t spared = 0;

@@ -182,8 +182,8 @@ struct Isolate {
 
 // A proxy that carries only a node's peer connections restarts. They end in
 // order, and dials are refused meanwhile, so the node looks killed to its
-// peers. Seeds draw this fault only with WorldConfig::lease_only. Otherwise an
-// embedding program that another fault delays may lose its names.
+// peers. Seeds draw this fault only with WorldConfig::lease_only or `proxied`.
+// Otherwise an embedding program that another fault delays may lose its names.
 struct SidecarRestart {
   static constexpr std::string_view kName = "SidecarRestart";
   static constexpr FaultFacts kFacts{

@@ -96,8 +96,12 @@ struct WorldConfig {
   // If positive, the programs' own faults end at this time, but their actions
   // continue.
   int64_t calm_us = 0;
-  // Clients name their cluster, or compare their endpoints.
+  // Clients compare their endpoints, and state their sources. Some also name
+  // their cluster.
   bool cluster_checks = false;
+  // Proxies carry all connections, so nodes and hosts see other sources than
+  // the programs do.
+  bool proxied = false;
 
   bool operator==(const WorldConfig&) const = default;
   RAREGISTRY_FIELDS(nodes, first_voters, old_release, old_version, unfounded,
@@ -107,7 +111,7 @@ struct WorldConfig {
                     degraded_sync_us, bounds, cut, watches, accounts,
                     lying_disks, beyond_minority, embedded, program_links,
                     lead_after_snapshot, leader, client_faults, lease_only,
-                    calm_us, cluster_checks)
+                    calm_us, cluster_checks, proxied)
 };
 
 // A client is asked to make a call. If it is down then, the call is not made.

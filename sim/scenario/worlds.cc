@@ -312,6 +312,9 @@ Scenario DrawProxies(const SeedOptions& options) {
       options.seed % 3 == 0 && HasCrashes(options.profile) &&
       rolling.Chance(600'000)) {
     from_us = AddRollingChange(rolling, &scenario);
+  } else if (options.seed % 2 == 0) {
+    scenario.config.lease_only = false;
+    scenario.config.proxied = true;
   }
   AddProxyRestarts(from_us, &draws, &scenario);
   return scenario;

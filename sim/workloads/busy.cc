@@ -14,7 +14,8 @@ class BusyWorkload : public ProgramWorkload {
       const Scenario& scenario = host->scenario;
       if (host->scheduler->now() < Instant(scenario.plan.heal_at_us) ||
           !host->cluster->leader().has_value() || scenario.config.embedded ||
-          scenario.config.lease_only || !scenario.plan.lingering.empty() ||
+          scenario.config.lease_only || scenario.config.proxied ||
+          !scenario.plan.lingering.empty() ||
           FindDisaster(scenario) != nullptr) {
         return std::nullopt;
       }

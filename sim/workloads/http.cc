@@ -15,6 +15,7 @@ class HttpWorkload : public ProgramWorkload {
     if (spec.Has("records")) http_.rules.EnableRecords();
     if (spec.Has("proxy")) http_.network.AddProxy();
     http_.lease_only = host->scenario.config.lease_only;
+    http_.proxied = host->scenario.config.proxied;
     http_.is_node_up = [host](uint32_t node) {
       return host->cluster->up(node);
     };

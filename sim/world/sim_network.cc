@@ -75,8 +75,11 @@ class SimNetwork::Endpoint : public registry::Transport {
   void Close(ConnectionId connection) override {
     network_->Close(process_, connection);
   }
-  std::optional<std::string> SecretFor(ConnectionId) override {
-    return secret_;
+  std::optional<std::string> SecretFor(ConnectionId) final { return secret_; }
+  std::string SourceOf(ConnectionId id) override {
+    if (network_->paths_ == Paths::kUnstated) return "";
+    const bool dialed = id.value() % 2 == 1;
+    return dialed || network_->paths_ == Paths::kDirect ? "own" : "proxy";
   }
   void SetSecret(std::string secret) { secret_ = std::move(secret); }
 

@@ -149,6 +149,10 @@ class SimNetwork {
   // What the process says first to whom it dials.
   void SetSecret(Process process, std::string secret);
 
+  // What Transport::SourceOf shows. By default, it is empty.
+  enum class Paths : uint8_t { kUnstated, kDirect, kProxied };
+  void SetPaths(Paths paths) { paths_ = paths; }
+
   // A process that is up accepts and may dial.
   void StartProcess(Process process);
   // Its connections end as a kernel ends them, or just fall silent.
@@ -340,6 +344,7 @@ class SimNetwork {
   size_t last_filter_ = 0;
   NetworkEffects effects_;
   Instant last_duplicate_;
+  Paths paths_ = Paths::kUnstated;
 };
 
 std::string_view ToString(SimNetwork::Block block);

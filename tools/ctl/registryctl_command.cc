@@ -289,7 +289,6 @@ std::string Invocation::Explanation(Error error, std::string_view detail,
 registry::ReadReply Invocation::ReadRegistries() const {
   registry::ClientOptions options = ReadOptions();
   options.deadline = raft::Millis(1000);
-  options.compares_endpoints = false;  // The command's main client does.
   net::BlockingClient client({.client = std::move(options)});
   return client.Read(registry::ListRegistries{});
 }

@@ -202,7 +202,6 @@ std::optional<registry::RegistryKind> KindForInstance(const Invocation& ctl,
   registry::ClientOptions options = ctl.ReadOptions();
   options.deadline =
       std::max(options.deadline, ctl.given_timeout().value_or(kRunTimeout));
-  options.compares_endpoints = false;
   net::BlockingClient client({.client = options});
   const ReadReply all = client.Read(registry::ListRegistries{});
   if (all.error != Error::kOk) {

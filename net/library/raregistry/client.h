@@ -111,8 +111,8 @@ class [[nodiscard]] Held {
   // Returns whether the name is held now, judged by this machine's clock. The
   // result becomes false before the lease lets another program get the name.
   // It becomes false later than that if an operator removes the name, the whole
-  // machine is paused, or a proxy closes the connection while the nodes lack
-  // `name_release = lease` (see Hold and Options::grace). A program can also be
+  // machine is paused, or a proxy closes the connection although
+  // `name_release` is `early` (see Hold and Options::grace). A program can be
   // paused right after this check, so an action that must not happen twice has
   // to be protected by the fencing token.
   explicit operator bool() const&;
@@ -490,8 +490,8 @@ struct Options {
   // How long this program's names from Lock, Start and Standby stay registered
   // after its connection closes, as when the program is killed. If empty, they
   // stay until the lease expires. A proxy can close the connection of a running
-  // program, so nodes behind one need `name_release = lease`, which overrides
-  // this option.
+  // program, so this option has no effect behind a proxy or NAT, nor if the
+  // nodes have `name_release = lease`.
   std::optional<std::chrono::milliseconds> grace = {};
   // The address at which this program accepts calls to its servers, as in
   // "10.0.0.5:4000". Other programs must be able to reach the address, and each

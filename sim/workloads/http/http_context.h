@@ -43,6 +43,7 @@ struct HttpContext {
   HttpRules rules;
   std::vector<ContendedName> names;
   bool lease_only = false;  // the setting of all nodes
+  bool proxied = false;     // see WorldConfig::proxied
   std::function<bool(uint32_t node)> is_node_up;
   // Whether an operator has taken this registration away.
   std::function<bool(const Belief&)> was_taken;

@@ -148,7 +148,9 @@ void SimulatedFront::OnMessage(const HttpMessage& message) {
     context_->ShowCall(process_, std::to_string(id.value()),
                        message.request.method + " " + message.request.target);
     http_->rules.OnRequest(id, message.request, *target);
-    dispatcher_->OnRequest(id, message.request, *target, now_);
+    registry::HttpRequest request = message.request;
+    request.indirect = http_->proxied;
+    dispatcher_->OnRequest(id, request, *target, now_);
   } else if (message.kind == HttpMessage::Kind::kFin) {
     dispatcher_->OnHalfClose(id, now_);
   } else {

@@ -353,7 +353,7 @@ bool NeedsLeaseOnly(uint64_t first, const std::string& rule) {
     // Only the proxy of the HTTP clients remains.
     if (FindWorkload(scenario, "http")) scenario.plan.faults.clear();
     Scenario ignored = scenario;
-    ignored.config.lease_only = false;
+    ignored.config.lease_only = ignored.config.proxied = false;
     // These rules would fail before a second program has the name.
     ignored.disabled_rules = {"grace", "lease", "held_when_told"};
     const SimulationResult result = Simulate(ignored);
