@@ -60,7 +60,7 @@ def parse_endpoints(text: str, encrypted: bool) -> list[Endpoint]:
     endpoints = [_parse_endpoint(word, encrypted) for word in words if word]
     if not endpoints:
         raise ValueError("the list of endpoints is empty: use http://HOST:PORT")
-    return endpoints
+    return list(dict.fromkeys(endpoints))  # a repeated address gets no second vote
 
 
 def _parse_endpoint(word: str, encrypted: bool) -> Endpoint:

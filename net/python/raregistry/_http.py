@@ -28,6 +28,7 @@ def encode_request(
     prefix: str,
     secret: str,
     expected: ClusterIds = ClusterIds(),
+    source: Optional[tuple[str, int]] = None,
 ) -> bytes:
     """Names go into the query, where proxies leave all their bytes alone."""
     target = urllib.parse.quote(encode(prefix + request.path), safe="/%?&=:+,@")
@@ -40,6 +41,10 @@ def encode_request(
     if secret:
         lines.append(f"Authorization: Bearer {secret}")
     lines += [f"{name}: {one:016x}" for name, one in zip(_ID_HEADERS, expected) if one]
+    if source is not None:
+        address = source[0].partition("%")[0]  # The node does not know our zone.
+        address = f"[{address}]" if ":" in address else address
+        lines.append(f"Raregistry-Source: {address}:{source[1]}")
     if request.writes or request.events or request.body:
         lines.append(f"Content-Length: {len(request.body)}")
     return encode("\r\n".join(lines)) + b"\r\n\r\n" + request.body

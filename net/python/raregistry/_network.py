@@ -22,7 +22,7 @@ from typing import Callable, Optional, TypeVar
 
 from raregistry import _tls
 from raregistry._answers import Error, Unavailable
-from raregistry._endpoints import Credentials, Endpoint
+from raregistry._endpoints import Credentials, Endpoint, environment
 from raregistry._http import ProtocolError, ResponseReader, encode_request
 from raregistry._requests import PROBE, Abort, Effect, Exchange
 from raregistry._resolver import Address, Resolver
@@ -83,6 +83,7 @@ class Network:
     def __init__(self, endpoints: Sequence[Endpoint], credentials: Credentials) -> None:
         self._endpoints = endpoints
         self._credentials = credentials
+        self._states_source = environment("RAREGISTRY_NAME_RELEASE") != "early"
         waker = Waker()
         self.waker: Optional[Waker] = waker  # None after `close`
         self._resolvers = [Resolver(one, waker.wake) for one in endpoints]
@@ -265,8 +266,10 @@ class Network:
         secret = ""  # A probe may reach another cluster, and needs no secret.
         if request is not PROBE:
             secret = self._credentials.secret(endpoint, connection.local)
+        # A node that sees another source knows that a proxy may close the connection.
+        source = link.getsockname() if request.holds and self._states_source else None
         message = encode_request(
-            request, str(endpoint), endpoint.prefix, secret, exchange.expected
+            request, str(endpoint), endpoint.prefix, secret, exchange.expected, source
         )
         data = memoryview(message)
         exchange.on_sending()

@@ -31,6 +31,7 @@ _ATTEMPTS_OPEN_MAX = 3
 _RENEWALS_OPEN_MAX = 8  # their attempts follow each other more closely
 _SHORT_POLLS_PER_SECOND = 200
 _HOST_CRASHES_MAX = 3  # the default of the nodes
+_DIAGNOSIS = "/v1/cluster"  # It reads no names, and must work without a leader.
 _NEEDS_VERSION = "needs cluster version "
 _NOT_RELAYED = "this node did not relay the call: "
 
@@ -85,6 +86,9 @@ class Nodes:
         """
         with (gate or self.requests).ticket() as ticket:
             deadline = yield from self.admission(ticket)
+            if not isinstance(request, Request) or request.path != _DIAGNOSIS:
+                stale = isinstance(request, Request) and request.stale
+                yield from self.survey.await_choice(deadline, stale)
             in_window = gate not in (self.checks, self.releases)
             if isinstance(request, Request) and in_window:
                 deadline = yield from self._prepare(request, deadline)
@@ -114,6 +118,7 @@ class Nodes:
 
         `build` takes the deadline, and returns a new request for each attempt.
         """
+        yield from self.survey.await_choice(deadline)
         end = yield from self._prepare(request, deadline)
         retries = _ActorCall(self, lambda: build(end), self.patience, in_window=True)
         return (yield from retries.run(end))
@@ -204,7 +209,7 @@ class Nodes:
             if not self.cluster.accepts(exchange, result):
                 return self._refusal(exchange, result)
             self.responded[exchange.node] = self.scheduler.now
-            self.survey.on_response(exchange.node)
+            self.survey.on_response()
             if exchange.misdirected:
                 if self.cluster.former_ids(exchange.request) is None:
                     return other_cluster(exchange, result, address)

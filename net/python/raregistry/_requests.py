@@ -52,6 +52,16 @@ class Request:
     def writes(self) -> bool:
         return self.method not in ("GET", "HEAD") and not self.events
 
+    @property
+    def stale(self) -> bool:
+        """Whether a node without a leader may serve the request."""
+        return not self.parameters.keys().isdisjoint(("at_least", "max_age"))
+
+    @property
+    def holds(self) -> bool:
+        """Whether the node may end a session when the request's connection closes."""
+        return "hold" in self.parameters
+
 
 # Every response to this request shows that the node is not frozen.
 PROBE = Request("GET", "/readyz", expects=None)
@@ -211,10 +221,14 @@ def classify(exchange: Exchange, address: str) -> Union[Reply, Error]:
             return doubt
         return error
     # A gateway's own error page does not say whether the node received the request.
-    excerpt = result.body[:100].decode(errors="replace").strip()
-    return failure(
+    return failure(foreign_page(result, address))
+
+
+def foreign_page(response: Response, address: str) -> str:
+    excerpt = response.body[:100].decode(errors="replace").strip()
+    return (
         f"{address} sent a response that is not from RaRegistry:"
-        f" HTTP status {result.status}, {excerpt}"
+        f" HTTP status {response.status}, {excerpt}"
     )
 
 

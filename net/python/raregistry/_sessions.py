@@ -6,6 +6,9 @@ uses its own process number.
 A session of holds is tied to a stream: the node ends the session when that connection
 closes, which frees the names of a killed program immediately. A session of locks has
 no stream, because a proxy may close the connection of a program that is still working.
+
+A node that has noticed a proxy responds that only the lease releases the names. The
+stream then has no purpose, and the session of holds continues like a session of locks.
 """
 
 from __future__ import annotations
@@ -237,11 +240,25 @@ class Sessions:
         session.number = fields["session"]
         if session.tied:
             session.streams = (reply.exchange,)
+            self._untie(session, reply)
+        if session.tied:
             session.tasks.append(self._clock.spawn(self._keep_stream(session)))
         self._extend(session, reply)
         session.tasks.append(self._clock.spawn(self._renew(session, reply)))
         self._joinable.setdefault(session.purpose, session)
         self._end_if_unused(session)
+
+    def _untie(self, session: Session, reply: Reply) -> None:
+        """Drops the stream of `reply` if its end releases nothing.
+
+        Only the node can tell. An older node, or one with an explicit setting, ends the
+        session when a proxy closes the stream, and a `Held` must be false by then.
+        """
+        if reply.fields.get("release") == "lease":
+            stream = reply.exchange
+            session.streams = tuple(one for one in session.streams if one is not stream)
+            session.tied = bool(session.streams)
+            self._nodes.abort(stream)
 
     def _extend(self, session: Session, reply: Reply) -> None:
         """The lease counts from the moment at which the request was sent."""
@@ -334,7 +351,7 @@ class Sessions:
         """
         nodes = self._nodes
         (latest,) = session.streams
-        while not session.ended:
+        while session.tied and not session.ended:
             silent = nodes.silent[latest.node] > nodes.responded[latest.node]
             if session.connected and not (silent and nodes.current != latest.node):
                 signals = (stream.signal for stream in session.streams)
@@ -378,6 +395,7 @@ class Sessions:
             )
             for stream in replaced:
                 self._nodes.abort(stream)
+            self._untie(session, reply)
             session.changed.notify()
         return reply
 

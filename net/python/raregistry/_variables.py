@@ -10,6 +10,7 @@ _READ = (
     "HTTP",
     "MACHINE",
     "MUTUAL_TLS",
+    "NAME_RELEASE",
     "PLAINTEXT",
     "PROGRAM",
     "SECRET",

@@ -28,6 +28,7 @@ STOPPING = "this node did not relay the call: it is shutting down"
 class ScriptedTest(unittest.TestCase):
     def setUp(self) -> None:
         self.machine = Machine(["a", "b", "c"], 10, 5, "secret", {})
+        self.machine.nodes.cluster.chosen = True
         self.session = SESSION
         self.freezes = False
         self.options: Parameters = {}

@@ -40,6 +40,7 @@ class Visit:
 
     request: Request
     respond: Callable[[Response], None]
+    indirect: bool = False  # The node has noticed a proxy.
     until: float = 0
     session: Optional[Session] = None
     stream: int = 0
@@ -94,7 +95,7 @@ class ClusterModel:
 
     def disconnect(self, visit: Visit, orderly: bool) -> None:
         self._waiting = [one for one in self._waiting if one is not visit]
-        session = visit.session
+        session = None if visit.indirect else visit.session
         if orderly and session and visit.stream and session.stream == visit.stream:
             self._end(session)
             self._serve_waiting()
@@ -127,8 +128,6 @@ class ClusterModel:
 
     def _handle(self, visit: Visit) -> Optional[Response]:
         request, given = visit.request, visit.request.parameters
-        if request.path == "/readyz":
-            return Response(200, b"ok\n")
         if request.method == "GET":
             return self._read(visit)
         self.revision += 1
@@ -147,9 +146,10 @@ class ClusterModel:
         self._renew(session)
         if request.path == "/v1/names":
             return self._register(visit, session)
+        more: Fields = {}
         if "hold" in given:
             visit.stream = session.stream = self.revision
-        more: Fields = {}
+            more = {"release": "lease"} if visit.indirect else {}
         if "removed_after" in given:
             after = int(given["removed_after"])
             more["removals"] = {

@@ -85,6 +85,11 @@ class ReaderTest(unittest.TestCase):
             b"Host: h:1\r\n\r\n",
         )
 
+    def test_the_source_has_no_zone(self):
+        for host, text in (("10.0.0.1", b"10.0.0.1"), ("fe80::1%eth0", b"[fe80::1]")):
+            message = encode_request(PUT, "h:1", "", "", source=(host, 9))
+            self.assertIn(b"\r\nRaregistry-Source: %s:9\r\n" % text, message)
+
 
 class OutcomeTest(unittest.TestCase):
     def outcome(self, request, result, sent=True):

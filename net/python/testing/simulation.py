@@ -41,6 +41,8 @@ class Profile:
     # An address leads to another cluster, or the cluster is recreated, or both.
     other_clusters: bool = False
     far_node: bool = False
+    wrong_address: bool = False  # from the start
+    restarting_proxy: bool = False  # which all nodes notice
 
 
 PROFILES = {
@@ -51,6 +53,8 @@ PROFILES = {
     "disasters": Profile(fault_rate=0.01, disasters=True, frozen_node=True),
     "hostile": Profile(fault_rate=0.08, disasters=True, frozen_node=True),
     "other clusters": Profile(fault_rate=0.01, other_clusters=True),
+    "wrong address": Profile(wrong_address=True),
+    "restarting proxy": Profile(restarting_proxy=True),
 }
 
 
@@ -81,8 +85,13 @@ class Simulation:
         if profile.far_node:
             self.world.distance[1] = _FAR
         self.clients[1].proxied = True
+        self.world.notices_proxies = [
+            profile.restarting_proxy or self.random.random() < 0.5 for _ in range(NODES)
+        ]
         self.seen: collections.Counter[str] = collections.Counter()
-        self._reliable = not profile.fault_rate and not profile.disasters
+        self._reliable = not (
+            profile.fault_rate or profile.disasters or profile.wrong_address
+        )
         self._busy = True
         self._old_leases_end = 0.0  # after the cluster was recreated
         self._uses: dict[Hold, Use] = {}
@@ -96,6 +105,8 @@ class Simulation:
     def run(self) -> None:
         world = self.world
         world.fault_rate = self.profile.fault_rate
+        if self.profile.wrong_address:
+            self._misconfigure()
         self._watch(self.clients[0], Watch({"registry": "r", "prefix": ""}))
         for client in self.clients:
             for _ in range(3):
@@ -289,7 +300,9 @@ class Simulation:
         world, client = self.world, self.random.choice(self.clients)
         until = world.now + self.random.uniform(0.2, 2) * LEASE
         kind = self.random.randrange(6) if self.profile.disasters else 0
-        if kind == 0 and self.profile.frozen_node:
+        if self.profile.restarting_proxy:
+            world.close_connections(self.clients[1])
+        elif kind == 0 and self.profile.frozen_node:
             # The next freeze begins only after the clients have recovered.
             if world.now > max(world.frozen_until) + TIMEOUT:
                 world.frozen_until[self.random.randrange(NODES)] = until
@@ -310,9 +323,24 @@ class Simulation:
                 world.cluster.rewrite(key)
         self._later(8, self._disturb)
 
+    def _misconfigure(self) -> None:
+        """At the start, the right cluster may have an election or a frozen node.
+        Later, only the wrong cluster responds for a while."""
+        world, choose = self.world, self.random.choice
+        wrong, *right = self.random.sample(range(NODES), NODES)
+        world.foreign[wrong] = ClusterModel(ClusterIds(choose((1, 1, 2)), 99))
+        world.outage_until = choose((0, TIMEOUT / 4))
+        world.frozen_until[right[0]] = choose((0, LEASE))
+
+        def freeze() -> None:
+            for node in right:
+                world.frozen_until[node] = world.now + 2 * LEASE
+
+        world.at(3 * LEASE, freeze)
+
     def _change_clusters(self) -> None:
         world = self.world
-        # A client belongs to the first cluster that responds.
+        # Lost probes could make the other cluster win the vote.
         if not all(one.machine.nodes.cluster.ids.founding for one in self.clients):
             return self._later(1, self._change_clusters)
         kind = ("foreign", "same token", "recreated", "both")[self._seed % 4]
@@ -375,7 +403,7 @@ class Simulation:
         """Long after the last fault, the cluster has what the clients think it has."""
         cluster = self.world.cluster
         for client in self.clients:
-            warns = client.warnings and not self.profile.other_clusters
+            warns = client.warnings[len(self.world.foreign) :]
             self._require(not warns, "needless warning", client.warnings)
         # The watch keeps this client busy, and an idle client does not search.
         current = self.clients[0].machine.nodes.current

@@ -6,11 +6,12 @@ import unittest
 from unittest import mock
 
 from cluster_model import ClusterModel, Visit, problem
-from raregistry import _holds, _nodes, _operations, _sessions
-from raregistry._cluster import OwnCluster
+from raregistry import _holds, _nodes, _operations, _sessions, _survey
+from raregistry._cluster import OwnCluster, Votes
 from raregistry._holds import Claim, Hold, Holds
 from raregistry._machine import Call
-from raregistry._requests import ClusterIds, Request, lookup_request, value_request
+from raregistry._requests import PROBE, ClusterIds, Request, lookup_request
+from raregistry._requests import value_request
 from raregistry._sessions import Session, Sessions
 from raregistry._watch_reader import WatchReader
 from simulation import PROFILES, Profile, Simulation, Violation, sweep
@@ -59,6 +60,8 @@ class HeldBack(World):
         self.wait = wait
 
     def _arrive(self, link):
+        if link.exchange.request is PROBE:
+            return super()._arrive(link)
         link.cluster = self.cluster
         refusal = problem(503, "unavailable", "needs cluster version 5")
         self.at(self.now + self.wait, lambda: self._respond(link, refusal))
@@ -210,16 +213,109 @@ class ScheduleTest(unittest.TestCase):
     def test_a_client_warns_once_if_its_addresses_disagree(self):
         for ids, warnings in ((ClusterIds(2, 2), 1), (ClusterIds(1, 2), 1), (None, 0)):
             world = World(0)
-            world.frozen_until[1] = math.inf
             if ids:
-                world.foreign[2] = ClusterModel(ids)
+                world.foreign[2], world.distance[2] = ClusterModel(ids), 1
             client = Client(world, "client")
             for _ in range(20):
                 errors = self.look_up(client)
                 world.run(0.2)
                 self.assertEqual(errors, [None])
             self.assertEqual(len(client.warnings), warnings)
-            self.assertEqual(world.requests, 22)
+            self.assertEqual(world.requests, 23)
+
+    def test_a_silent_address_delays_only_a_client_without_a_majority(self):
+        for silent, seconds in ((1, 0.1), (2, 0.6)):
+            world = World(0)
+            world.frozen_until[:silent] = [math.inf] * silent
+            errors = self.look_up(Client(world, "client"))
+            world.run(seconds)
+            self.assertEqual(errors, [None])
+
+    def test_a_client_uses_its_first_address_although_others_respond_sooner(self):
+        world = World(0)
+        world.distance[0] = 0.1
+        client = Client(world, "client")
+        self.look_up(client)
+        world.run(1)
+        self.assertEqual(client.machine.nodes.current, 0)
+
+    def test_a_tie_fails_and_names_both_clusters(self):
+        world = World(0)
+        world.foreign[0] = ClusterModel(ClusterIds(1, 2))
+        world.frozen_until[2] = 2 * TIMEOUT
+        client = Client(world, "client")
+        hold = self.start(client, "a")
+        world.run(3 * TIMEOUT)
+        self.assertIs(type(hold.error), _nodes.Unavailable)
+        self.assertRegex(str(hold.error), "ID 0+2 at node0 and .* ID 0+1 at node1;")
+        self.assertTrue(client.machine.idle)
+
+    def test_a_short_absence_does_not_end_a_tie(self):
+        world = World(0)
+        world.foreign[0] = ClusterModel(ClusterIds(1, 2))
+        world.frozen_until[2] = math.inf
+        client = Client(world, "client")
+        self.start(client, "a")
+        world.run(TIMEOUT * 0.6)
+        world.outage_until = world.now + TIMEOUT * 0.3
+        world.run(TIMEOUT)
+        self.assertFalse(client.machine.nodes.cluster.chosen)
+
+    def test_a_stale_read_needs_no_leader_for_the_choice(self):
+        world = World(0)
+        world.outage_until = world.frozen_until[2] = math.inf
+        client = Client(world, "client")
+        read = Request("GET", "/v1/names/r/a", {"at_least": "1"})
+        call = Call(lambda m: m.nodes.send(read), lambda *_: None)
+        with mock.patch.object(
+            _nodes.Nodes, "start", autospec=True, side_effect=_nodes.Nodes.start
+        ) as start:
+            client.do(lambda: client.machine.start(call))
+            world.run(TIMEOUT)
+        self.assertIn(read.path, [one.args[2].path for one in start.call_args_list])
+
+    def test_a_client_that_cannot_choose_can_diagnose_and_close(self):
+        world, closed = World(0), []
+        world.outage_until = world.frozen_until[2] = math.inf
+        client = Client(world, "client")
+        errors = self.look_up(client)
+        world.run(TIMEOUT)
+        self.assertIn("no_leader", str(errors[0]))
+        self.start(client, "a")
+        call = Call(lambda m: m.nodes.send(Request("GET", "/v1/cluster")), print)
+        client.do(lambda: client.machine.start(call))
+        paths = {exchange.request.path for exchange in client.links}
+        self.assertEqual(paths - {"/readyz"}, {"/v1/cluster"})
+        client.do(lambda: client.machine.cancel(call))
+        client.do(lambda: client.machine.close(TIMEOUT, lambda *_: closed.append(1)))
+        self.assertTrue(closed and client.machine.idle)
+
+    def test_addresses_that_all_agree_need_no_leader(self):
+        world = World(0)
+        world.outage_until = math.inf
+        client = Client(world, "client")
+        self.look_up(client)
+        world.run(0.1)
+        self.assertEqual(client.machine.nodes.cluster.ids, world.cluster.ids)
+
+    def test_clusters_without_a_founding_id_count_by_cluster_id(self):
+        world = World(0)
+        world.cluster.ids = ClusterIds(1)
+        world.foreign[0] = ClusterModel(ClusterIds(2))
+        self.start(Client(world, "client"), "a")
+        world.run(1)
+        self.assertIn("a", world.cluster.names)
+
+    def test_an_outvoted_cluster_is_adopted_only_at_every_address(self):
+        world, other = World(0), ClusterModel(ClusterIds(1, 2))
+        client = Client(world, "client")
+        for node in range(3):
+            world.foreign[node] = other
+            world.frozen_until[2] = world.now + 3 * LEASE * (node == 1)
+            for _ in range(3):
+                self.look_up(client)
+                world.run(LEASE)
+            self.assertEqual(client.machine.nodes.cluster.ids == other.ids, node == 2)
 
     def test_a_client_returns_to_a_near_node_and_stops_looking(self):
         world = World(0)
@@ -568,6 +664,26 @@ class PlantedBugTest(unittest.TestCase):
     def test_cluster_ids_are_not_sent(self):
         with mock.patch.object(OwnCluster, "former_ids", lambda *_: ClusterIds()):
             self.assert_found("foreign write", "other clusters")
+
+    def test_first_response_chooses_the_cluster(self):
+        def first(votes, *_):
+            results = (probe.result for probe in votes.probes.values())
+            return next((one.ids for one in results if one.status == 200), None)
+
+        with mock.patch.object(Votes, "winner", first):
+            self.assert_found("foreign write", "wrong address")
+
+    def test_vote_does_not_wait_for_an_election(self):
+        with mock.patch.object(_survey, "_ELECTION", 0):
+            self.assert_found("foreign write", "wrong address")
+
+    def test_outvoted_cluster_is_forgotten(self):
+        with mock.patch.object(_survey.Survey, "_reject", lambda *_: None):
+            self.assert_found("foreign write", "wrong address")
+
+    def test_stream_through_a_proxy_is_kept(self):
+        with mock.patch.object(Sessions, "_untie", lambda *_: None):
+            self.assert_found("needless loss", "restarting proxy")
 
     def test_watch_continues_in_a_recreated_cluster(self):
         with mock.patch.object(OwnCluster, "generation", 0):

@@ -20,6 +20,7 @@ LEASE = 6.0
 TIMEOUT = 4.0
 DELAY_MAX = 2 * LEASE
 _TICK = 0.25
+_NO_LEADER = Response(503, b"no_leader: the cluster has no leader\n")
 
 
 @dataclasses.dataclass
@@ -75,6 +76,7 @@ class World:
         self.cluster = ClusterModel(ClusterIds(1, 1))
         self.foreign: dict[int, ClusterModel] = {}  # by the address that leads there
         self.balanced = False  # each connection reaches a random node
+        self.notices_proxies = [False] * NODES  # by node; release 1.8 does not
         self.now = 0.0
         self.fault_rate = 0.0
         self.frozen_until = [0.0] * NODES
@@ -103,6 +105,7 @@ class World:
         link = client.links[exchange] = Link(client, exchange, visit)
         node = self.random.randrange(NODES) if self.balanced else exchange.node
         link.cluster = self.foreign.get(node)
+        visit.indirect = client.proxied and self.notices_proxies[node]
         if self._fault():  # the connection is refused
             return self.at(self.now + self._latency(), lambda: self._fail(link))
         if self._fault():  # the connection is never established
@@ -173,7 +176,10 @@ class World:
         if self._postponed(link, lambda: self._arrive(link)):
             return
         cluster = link.cluster = link.cluster or self.cluster
-        if link.exchange.request is not PROBE and self._mismatch(link):
+        if link.exchange.request is PROBE:
+            leaderless = cluster is self.cluster and self.now < self.outage_until
+            self._respond(link, _NO_LEADER if leaderless else Response(200, b"ok\n"))
+        elif self._mismatch(link):
             self._respond(link, problem(412, "invalid"))
         elif self.now < self.outage_until or self._fault():
             self._respond(link, problem(503, "unavailable"))

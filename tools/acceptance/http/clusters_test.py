@@ -102,6 +102,8 @@ class ClustersTest(unittest.TestCase):
     def test_python_skips_the_address_of_another_cluster(self) -> None:
         own = self.cluster("own")
         others = self.cluster("foreign", token="other"), self.cluster("same token")
+        for other in others:
+            other.end("1")
         names = self.client(own, *others, timeout=1, lease=600).unique("r")
 
         def value() -> object:
@@ -110,6 +112,8 @@ class ClustersTest(unittest.TestCase):
             return None
 
         self.assertEqual(until(value), "own")
+        for other in others:
+            other.start("1")
         own.end("1")
         self.assertRaises(raregistry.Unavailable, names.lookup, "k")
         own.start("1")

@@ -68,12 +68,12 @@ class PathsTest(unittest.TestCase):
     def check_stop_of_proxy(self, cluster, address, stop):
         living = self.frozen_holder("living", endpoints=address)
         self.frozen_holder("early", endpoints=address, name_release="early")
-        before = cluster.ask("GET", "names/r/living")[1]["registration"]
+        before = cluster.ask("GET", "names/r/living")[1]["registrations"]
         stop()
         until(lambda: cluster.ask("GET", "names/r/early")[0] == 404)
         self.app(endpoints=cluster.endpoints).do("client", "hold barrier")
         status, after = cluster.ask("GET", "names/r/living")
-        self.assertEqual((status, after.get("registration")), (200, before))
+        self.assertEqual((status, after.get("registrations")), (200, before))
         return living
 
     def test_a_restarting_relay_releases_nothing_but_an_exit_does(self):
@@ -137,7 +137,7 @@ class PathsTest(unittest.TestCase):
         # A client begins at a random address.
         for more in [""] * 12 + [f",127.0.0.1:{silent.getsockname()[1]}"]:
             rival = self.app(endpoints=endpoints + more).do("client")
-            self.assertIn("already_registered", rival.ask("hold k"))
+            self.assertIn("is already held", rival.ask("hold k"))
 
     def test_a_tie_names_both_clusters(self):
         first, second = self.cluster(), self.cluster()

@@ -21,7 +21,7 @@ from unittest import mock
 import skip
 import raregistry
 from cluster import TIMEOUT, freeze, until
-from support import PACKAGE, ClusterTest, endpoints_of, start_cluster
+from support import EARLY_RELEASE, PACKAGE, ClusterTest, endpoints_of, start_cluster
 
 RENEWAL = re.compile(rb"PUT /v1/sessions/[^? ]+(?:\?removed_after=\d+)? HTTP")
 GATEWAY_PAGE = b"HTTP/1.1 504 Gateway Timeout\r\nContent-Length: 6\r\n\r\n<html>"
@@ -61,6 +61,7 @@ class FaultsTest(ClusterTest):
         self.assertTrue(self.names().lock("job", timeout=TIMEOUT))
         self.assertFalse(first)
 
+    @EARLY_RELEASE
     def test_hold_is_false_when_its_stream_breaks(self):
         proxy = self.proxy()
         held = self.names(proxy.endpoint, timeout=3).hold("web")

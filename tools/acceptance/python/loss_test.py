@@ -19,7 +19,7 @@ import raregistry
 import raregistry.aio
 from cluster import TIMEOUT, until
 from proxy import Proxy
-from support import ClusterTest, endpoints_of, start_cluster
+from support import EARLY_RELEASE, ClusterTest, endpoints_of, start_cluster
 
 LEASE = 6  # for the tests that wait for its end
 UNDER_GEVENT = """
@@ -207,6 +207,7 @@ print(bool(second.lock("job")))
             self.assertRaises(raregistry.Lost, lock.wait_held)
         self.assertFalse(lock)
 
+    @EARLY_RELEASE
     def test_a_name_is_lost_and_returns(self) -> None:
         proxy, works = self.breakable_proxy()
         held = self.names(proxy.endpoint).hold("web", "here")
@@ -233,6 +234,7 @@ print(bool(second.lock("job")))
                 end(lock)
                 self.assertTrue(lost.result())
 
+    @EARLY_RELEASE
     def test_the_event_under_asyncio(self) -> None:
         proxy = self.proxy()
 

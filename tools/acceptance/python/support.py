@@ -5,12 +5,15 @@ import subprocess
 import sys
 import unittest
 from typing import Any
+from unittest import mock
 
 import raregistry
 from cluster import TIMEOUT, Cluster
 from proxy import Filter, Proxy
 
 PACKAGE = os.path.dirname(os.path.dirname(os.path.abspath(raregistry.__file__)))
+# A test with this decorator can end a session by closing a proxy's connections.
+EARLY_RELEASE = mock.patch.dict(os.environ, RAREGISTRY_NAME_RELEASE="early")
 
 
 def start_cluster(more: str = "") -> Cluster:
