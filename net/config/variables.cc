@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <cstdio>
 #include <functional>
@@ -18,6 +19,7 @@ namespace raregistry::net {
 namespace {
 
 constexpr std::string_view kPrefix = "RAREGISTRY_";
+constexpr std::array<std::string_view, 4> kNameReleases = {"", "direct", "early", "lease"};
 
 // For a service named raregistry or raregistry-X, Kubernetes sets the variables
 // RAREGISTRY[_X]_SERVICE_HOST, ..._SERVICE_PORT[_NAME] and ..._PORT[_...].
@@ -80,6 +82,13 @@ void WarnOfVariables(const char* prefix, const std::vector<std::string>& read) {
   std::string lines;
   for (const std::string& text : WarningsOfVariables(ReadEnvironment(), read)) {
     absl::StrAppend(&lines, prefix, text, "\n");
+  }
+  std::string release = ReadEnvironment()["RAREGISTRY_NAME_RELEASE"];
+  std::erase_if(release, [](char c) { return c <= ' ' || c == '"' || c == '\''; });
+  if (!std::ranges::contains(kNameReleases, release)) {
+    absl::StrAppend(&lines, prefix,
+                    "RAREGISTRY_NAME_RELEASE is ignored, because it is not "
+                    "direct, early or lease\n");
   }
   // A mutex could stay locked in a forked child.
   static std::atomic<size_t> printed = 0;

@@ -47,7 +47,7 @@ TEST(MessageTest, FullMemoryIsNotAFullDisk) {
   using registry::Shortage;
   constexpr auto kNoSpace = registry::Error::kNoSpace;
   EXPECT_EQ(message(kNoSpace, registry::kDiskFull, Shortage::kDisk),
-            "No: the leader's disk is full.");
+            "No: the leader's disk is full, or those of too many followers.");
   EXPECT_EQ(message(kNoSpace, registry::kDiskFull, Shortage::kMemory),
             "No: a member has reached its memory limit.");
   EXPECT_EQ(message(kNoSpace, registry::kDiskFull, Shortage::kUnknown),

@@ -551,7 +551,8 @@ std::string Client::trouble() const {
     text += "; before that: " + refusal_;
   }
   if (!full_.empty() && full_ != trouble_) text += "; " + full_;
-  if (!vote_.trouble().empty() && !text.contains(vote_.trouble())) {
+  if (!vote_.trouble().empty() &&
+      (refusal_.empty() || vote_.holds_requests())) {
     text += (text.empty() ? "last seen: " : "; ") + vote_.trouble();
   }
   return text;

@@ -327,8 +327,8 @@ std::string_view TitleOf(Error error, std::string_view detail) {
   const Shortage short_of = TakeShortage(&detail);
   if (error == Error::kNoSpace && short_of != Shortage::kUnknown) {
     return short_of == Shortage::kDisk
-               ? "the leader's disk is full; names can be looked up and "
-                 "released, but not added"
+               ? "the leader's disk is full, or those of too many followers; "
+                 "names can be looked up and released, but not added"
                : "a member has reached its memory limit, although the leader's "
                  "disk has space; names can be looked up and released";
   }

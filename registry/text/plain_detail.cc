@@ -282,7 +282,9 @@ bool MatchesAt(const Rewording& row, Error error, std::string_view detail,
 }  // namespace
 
 std::string_view Explain(Shortage shortage) {
-  if (shortage == Shortage::kDisk) return "the leader's disk is full";
+  if (shortage == Shortage::kDisk) {
+    return "the leader's disk is full, or those of too many followers";
+  }
   if (shortage == Shortage::kMemory) {
     return "a member has reached its memory limit";
   }

@@ -75,11 +75,13 @@ TEST(PlainDetailTest, AKnownShortageReplacesTheTwoPossibleCauses) {
     AppendShortage(shortage, &detail);
     return PlainDetail(Error::kNoSpace, detail);
   };
-  EXPECT_EQ(plain(kDiskFull, Shortage::kDisk), "the leader's disk is full");
+  EXPECT_EQ(plain(kDiskFull, Shortage::kDisk),
+            "the leader's disk is full, or those of too many followers");
   EXPECT_EQ(plain(kDiskOrMemoryFull, Shortage::kMemory),
             "a member has reached its memory limit");
   EXPECT_EQ(plain("cannot save", Shortage::kDisk),
-            "cannot save; the leader's disk is full");
+            "cannot save; the leader's disk is full, or those of too many "
+            "followers");
   EXPECT_EQ(
       plain(kDiskFull, Shortage::kUnknown),
       "the leader's disk is full, or a member has reached its memory limit");

@@ -187,7 +187,7 @@ _ERRORS = {
     "outcome_unknown": OutcomeUnknown,
 }
 _SHORTAGES = {
-    "disk": "the leader's disk is full",
+    "disk": "the leader's disk is full, or those of too many followers",
     "memory": "a member has reached its memory limit",
 }
 

@@ -48,7 +48,7 @@ class Survey:
         self._moved_at = self._returned_at = -NEVER
         self._previous: Results = {}
 
-    def await_choice(self, deadline: float, stale: bool) -> Steps[None]:
+    def await_choice(self, deadline: float, stale: bool = False) -> Steps[None]:
         """Returns when the client has chosen its cluster, or raises Unavailable.
 
         A `stale` read also proceeds if only one cluster responds, without a leader.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 _PREFIX = "RAREGISTRY_"
+_RELEASE = "RAREGISTRY_NAME_RELEASE"
 _READ = (
     "CLUSTER_ID",
     "HTTP",
@@ -53,4 +54,8 @@ def new_warnings(environment: Mapping[str, str]) -> list[str]:
                 f"the environment variable {name!r} is not a setting and is ignored;"
                 f" did you mean {_PREFIX}{meant}?"
             )
+    release = environment.get(_RELEASE, "").strip(" \t\r\n\"'")
+    if release not in ("", "direct", "early", "lease") and _RELEASE not in _WARNED:
+        _WARNED.add(_RELEASE)
+        found.append(f"{_RELEASE} is ignored, because it is not direct, early or lease")
     return found

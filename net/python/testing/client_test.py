@@ -226,6 +226,13 @@ class ApiTest(NodeTest):
             self.assertRaises(raregistry.Lost, lost.__enter__)
         self.assertFalse(lost)
 
+    def test_an_unknown_name_release_logs_a_warning(self):
+        for value, warnings in (("early", 0), ("Early", 1)):
+            with mock.patch.dict(os.environ, {"RAREGISTRY_NAME_RELEASE": value}):
+                with mock.patch.object(_log, "warn") as warn:
+                    self.names()
+            self.assertEqual(warn.call_count, warnings, value)
+
     def test_only_a_misspelled_variable_logs_a_warning(self):
         wrong = {"TSL": "TLS", "SECRETFILE": "SECRET_FILE", "http": "HTTP"}
         wrong["MTLS"] = "MUTUAL_TLS"

@@ -101,6 +101,13 @@ class PathsTest(unittest.TestCase):
             self.frozen_holder("killed", endpoints=address).kill()
             until(lambda c=cluster: c.ask("GET", "names/r/killed")[0] == 404)
 
+    def test_an_unknown_name_release_gets_a_warning(self):
+        cluster = self.cluster()
+        for value in ("early", "Early"):
+            env = {"RAREGISTRY_NAME_RELEASE": value}
+            log = cluster.run_ctl("registries", env=env, text=True).stderr
+            self.assertEqual("is ignored" in log, value == "Early", log)
+
     def test_restarting_relays_do_not_make_an_embedded_leader_look_killed(self):
         nodes = (1, 2, 3)
         front, back, client = ({n: free_ports(1)[0] for n in nodes} for _ in range(3))
