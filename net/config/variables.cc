@@ -19,7 +19,8 @@ namespace raregistry::net {
 namespace {
 
 constexpr std::string_view kPrefix = "RAREGISTRY_";
-constexpr std::array<std::string_view, 4> kNameReleases = {"", "direct", "early", "lease"};
+constexpr std::array<std::string_view, 4> kNameReleases = {"", "direct",
+                                                           "early", "lease"};
 
 // For a service named raregistry or raregistry-X, Kubernetes sets the variables
 // RAREGISTRY[_X]_SERVICE_HOST, ..._SERVICE_PORT[_NAME] and ..._PORT[_...].
@@ -84,7 +85,8 @@ void WarnOfVariables(const char* prefix, const std::vector<std::string>& read) {
     absl::StrAppend(&lines, prefix, text, "\n");
   }
   std::string release = ReadEnvironment()["RAREGISTRY_NAME_RELEASE"];
-  std::erase_if(release, [](char c) { return c <= ' ' || c == '"' || c == '\''; });
+  std::erase_if(release,
+                [](char c) { return c <= ' ' || c == '"' || c == '\''; });
   if (!std::ranges::contains(kNameReleases, release)) {
     absl::StrAppend(&lines, prefix,
                     "RAREGISTRY_NAME_RELEASE is ignored, because it is not "

@@ -319,8 +319,7 @@ To find the session number, run `registryctl sessions`, or look up one of the se
 the process 149:0 belongs to session 149.
 
 A program that is still running can open a new session and register its names again, as `Hold`
-in C++ does. Python's `hold` does so only with register_again=True. `registryctl lock` kills its
-command instead.)",
+in C++ and `hold` in Python do. `registryctl lock` kills its command instead.)",
      .run = RunEndSession},
     {.name = "transfer",
      .words = "[NODE]",

@@ -84,7 +84,9 @@ class Votes:
 
     def leaderless(self) -> bool:
         """Whether all responses come from one cluster, which has no leader."""
-        return not self.ranking() and len(self._groups(with_leader=False)) == 1
+        seen = self._groups(with_leader=False)
+        agree = all(one.matches(other) for one in seen for other in seen)
+        return agree and any(ids.cluster for ids in seen) and not self.ranking()
 
     def first_address_of(self, ids: ClusterIds) -> int:
         return self._groups(with_leader=True).get(ids, [0])[0]

@@ -192,7 +192,7 @@ class Survey:
             if sizes:
                 first_vote = min(first_vote, clock.now)
             if len(sizes) > 1 and sizes[0] == sizes[1]:
-                tied, tied_until = sizes[0], clock.now + patience
+                tied, tied_until = max(tied, sizes[0]), clock.now + patience
             patient_until = first_vote + patience
             silent_at = probes[-1].started + _SILENT_AFTER if probes else clock.now
             if probes and first_vote != NEVER:
