@@ -165,7 +165,7 @@ TEST(ExtremesTest, EveryWorldReachesThem) {
   for (const WorldKind& world : WorldKinds()) {
     // The rules of `neighbors` allow no faults, and the members of `incidents`
     // never change.
-    if (world.has_programs && world.then.empty()) continue;
+    if (world.name == "neighbors" || world.name == "incidents") continue;
     const bool basic = world.name == kClusterWorld || world.name == "names";
     if (!basic && !raft::InLongSuite()) continue;
     SCOPED_TRACE(world.name);
