@@ -8,12 +8,12 @@
 
 namespace raregistry::sim {
 
-// A duplicated old heartbeat looks like a new one: a follower that receives it
-// waits for another election timeout. So the time to elect a leader counts from
-// the last copy that the storm left, which comes kDuplicateLateUs after the
-// heal at the latest; and all that follows with it. Nor does that time count
-// while the founding waits for a faulty founder. True if it was put off once
-// more.
+// A follower cannot tell a duplicated heartbeat from a new one, and waits for
+// another election timeout. The time to elect a leader therefore starts at the
+// last duplicate, at most kDuplicateLateUs after the heal, and not before a
+// faulty founder has stopped delaying the founding. All later checks move by
+// the same amount. Returns true if the check for a leader has been postponed
+// again.
 bool World::PutOff() {
   const int64_t heal_us = scenario_.plan.heal_at_us;
   const int64_t calm_us =
@@ -55,15 +55,15 @@ void World::OnLeaderDue() {
   workload_.AskForProgress();
 }
 
-// Whatever lingers still does so; the rest of the cluster must not mind. But
-// for a leader whose clock stands still: what is sent again is sent again after
-// some time, and nobody deposes a leader whose clients make it send what is new
-// (seed 915566 of --profile=all: the follower that misses something hears
-// nothing, and the others do). When the clock goes on, everybody must have
-// everything. Nor does it take writes again if somebody has asked it meanwhile
-// to hand over to a node that cannot hear it (seed 1232556 of
-// --profile=membership): it waits for an election timeout. The time to catch up
-// counts from when such a leader was deposed, or its clock went on.
+// Healthy nodes must catch up although lasting faults continue. The exception
+// is a leader whose clock has stopped, because it has no timeouts:
+//   - It never resends lost entries, and new entries keep it from being deposed
+//     (seed 915566 of --profile=all).
+//   - It never abandons a transfer to an unreachable node, and so refuses all
+//     writes (seed 1232556 of --profile=membership).
+// The time to catch up therefore starts when that leader is deposed, or when
+// its clock runs again. After that time, every healthy member must have applied
+// all entries that were committed when a leader was due.
 void World::OnProgressDue() {
   hands_over_for_ever_ |= cluster_.HandsOverForEver();
   if (cluster_.LeaderClockStands() || sick_is_needed_) return;

@@ -46,7 +46,7 @@ struct HttpFrontOptions {
   size_t connections_max = 10'000;
   size_t descriptor_max = SIZE_MAX;  // see TcpOptions
   registry::ClusterIds ids = {};     // as far as known before the first Tell
-  bool detects_proxies = true;       // likewise
+  bool detects_proxies = true;       // see TcpOptions
   bool lease_only = false;           // see RequestDispatcher
   // The memory for all open requests and unread responses; see HttpShareOf.
   uint64_t memory_bytes = UINT64_MAX;

@@ -9,6 +9,7 @@
 #include "gmock/gmock.h"
 #include "gtest/gtest.h"
 #include "registry/client/client.h"
+#include "registry/client/client_test_links.h"
 
 namespace raregistry::registry::survey_test {
 namespace {
@@ -79,23 +80,8 @@ class World {
   }
 
   void Step(const ClientEvent& event) {
-    const auto is_stale = [this](const auto& one) {
-      if constexpr (requires { one.link; }) {
-        return !links_.contains(one.link);
-      }
-      return false;
-    };
-    if (std::visit(is_stale, event)) {
-      return;
-    }
-    if (const auto* closed = std::get_if<LinkClosed>(&event)) {
-      links_.erase(closed->link);
-    }
-    ClientEffects effects;
-    client_.Step(event, &effects);
-    for (const ClientEffect& effect : effects) {
-      std::visit([this](const auto& one) { On(one); }, effect);
-    }
+    StepOverLinks(event, &client_, &links_,
+                  [this](const auto& effect) { On(effect); });
   }
   void On(const OpenLink& open) {
     links_[open.link] = open.address;
